@@ -502,7 +502,7 @@ fn requests() -> Vec<Series> {
 /// The shares of [`requests`], with other values in each answer.
 const CHANGING: &str = "requests * time()";
 
-/// A query for bytes is the only other one in these tests.
+/// The only other queries in these tests are one for the bytes and one for the past saving.
 async fn start_with_query(api: &LeaderApi, url: &str, query: &str) -> Serve {
     let flags = [
         ("--prometheus-url", url),
@@ -531,7 +531,7 @@ async fn a_load_query_changes_the_weights_with_one_query_in_a_window() {
     }
     let (queries, windows) = (prometheus.queries(), began.elapsed().as_secs() / 2 + 1);
     assert!(
-        (5..=windows + 1).contains(&(queries as u64)),
+        (6..=windows + 2).contains(&(queries as u64)),
         "{queries} in {windows}"
     );
     assert_eq!(status(&serve, "summary", "/load/windowSeconds"), 2.0);

@@ -143,9 +143,15 @@ impl<'a> Advice<'a> {
             advice.collect_suggestions(now, after);
         }
 
-        // A Service that opts out, or can't use hints, gets no caveats.
+        // A Service that can't use hints gets no caveats. One that opts out gets them only while it
+        // has hints, because the totals count those.
         let is_opted_in = run.overall.params.is_some();
-        if is_opted_in || run.may_opt_in() || run.overall.reason == Some(Reason::PreferSameNode) {
+        let has_hints = run.is_proxied() && run.before.iter().any(|it| it.has_zone_hints());
+        if is_opted_in
+            || has_hints
+            || run.may_opt_in()
+            || run.overall.reason == Some(Reason::PreferSameNode)
+        {
             advice.add_findings(|severity| match severity {
                 // These decide whether a row is a problem and how its bytes count, so even `Depth::Decisions` needs them.
                 Severity::Futile | Severity::Risk | Severity::Bypass => true,

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use zonewise_files::{FileError, LeanObjects, Warning, reachable};
+use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, ClusterOptions, Writer};
@@ -132,6 +133,15 @@ pub fn measure(status: &StatusState, proxied: ProxiedServices, sampling: Option<
         let cores = samples.map(|it| service_cores(&status.cluster, services, it));
         store.set_cores(namespace, cores.unwrap_or_default());
     }
+}
+
+/// Gives the status API the data plane that the files show. Call it after [`measure`].
+pub fn set_data_plane(status: &StatusState, data_plane: DataPlane) {
+    let picking = Picking {
+        data_plane,
+        ..Picking::clone(&status.controller.picking.load())
+    };
+    status.controller.set_picking(&status.cluster, picking);
 }
 
 /// Gives the status API what the routes and the pods show.

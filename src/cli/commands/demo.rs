@@ -18,6 +18,7 @@ use clap::builder::BoolishValueParser;
 use jiff::Timestamp;
 use json_patch::Patch;
 use serde_json::{Value, json};
+use zonewise_client::data_plane::Detection;
 use zonewise_files::{Input, Objects, typed_slice};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::store::{Cluster, StoreRules, Writer};
@@ -37,8 +38,9 @@ use self::rescue::Rescue;
 use self::server::DemoServer;
 use crate::cli::flags::files::{self, FileArgs};
 use crate::cli::reading::installed::settings_for_files;
+use crate::cli::reading::view::data_plane::{self, Interest};
 use crate::cli::render;
-use crate::cli::support::Failure;
+use crate::cli::support::{Failure, warn};
 use crate::survey::Surveyor;
 
 /// Run a demo without a cluster
@@ -71,8 +73,7 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     if args.files.is_empty() {
         return crate::cli::support::block_on(play_sample(args));
     }
-    let input = args.files.read(None)?;
-    crate::cli::support::block_on(play_files(args, &input))
+    crate::cli::support::block_on(play_files(args, args.files.read(None)?))
 }
 
 /// zonewise runs in the sample cluster, so the page shows the webhook's own cache.
@@ -124,14 +125,20 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
 
 /// A user's files appear as a new installation in mode Observe would show them. So the report and
 /// the page have a cache of their own, which the webhook's patches do not reach.
-async fn play_files(args: &DemoArgs, input: &Input) -> Result<(), Failure> {
+async fn play_files(args: &DemoArgs, mut input: Input) -> Result<(), Failure> {
+    let (detection, _) = Detection::of_files(&mut input).await;
     let objects = &input.objects;
     let load = || objects.load(StoreRules::default(), Timestamp::now());
     let unpatched = load().cluster();
     let settings = Arc::new(settings_for_files(settings(Mode::Observe), &unpatched));
-    let report = report(input, &unpatched, &settings);
+    let report = report(&input, &unpatched, &settings, detection.data_plane());
+    let rows = report.services.iter().cloned();
+    for warning in data_plane::warnings(&detection, rows, Interest::Figures, true) {
+        warn(&warning);
+    }
     let page = StatusState::new(unpatched, settings);
     file_sync::measure(&page, input.proxied.clone(), input.sampling.as_ref());
+    file_sync::set_data_plane(&page, detection.data_plane());
     page.set_input_warnings(&input.warnings);
 
     let mut writer = load();
@@ -167,10 +174,16 @@ fn settings(mode: Mode) -> Settings {
 }
 
 /// Also prints the warnings about the input that the report does not repeat.
-fn report(input: &Input, cluster: &Arc<Cluster>, settings: &Settings) -> Report<ServiceRow> {
-    let mut surveyor = Surveyor::new(cluster.clone(), settings.clone(), DataPlane::default());
+fn report(
+    input: &Input,
+    cluster: &Arc<Cluster>,
+    settings: &Settings,
+    data_plane: DataPlane,
+) -> Report<ServiceRow> {
+    let mut surveyor = Surveyor::new(cluster.clone(), settings.clone(), data_plane);
     surveyor.measure_files(input.sampling.as_ref());
-    if input.sampling.is_some() {
+    // `ask` knows no data plane, so its actions would not suit any other than the usual one.
+    if input.sampling.is_some() && data_plane == DataPlane::default() {
         surveyor.recommended = Some(recommendation::ask(input, Recommendation::for_reports));
     }
     let source = SourceObjects::of_files(input);

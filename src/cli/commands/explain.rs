@@ -277,6 +277,14 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     let selected = filter.services(survey.cluster).into_iter();
     let rows = selected.flat_map(|name| survey.rows(&name, Depth::Decisions));
     args.announce_data_plane(&view.detection, rows);
+    // The preview has this caveat itself, and a long form has it in its verdict.
+    if args.is_list()
+        && !is_preview
+        && view.files().is_none()
+        && let Some(caveat) = view.unseen_routes()
+    {
+        warn(&caveat);
+    }
     let if_empty = services::empty_message(&filter, &known, input.as_ref());
     let basis = Basis {
         input,

@@ -6,9 +6,11 @@ use super::net_state::{running, with_objects};
 use super::{DEPLOYMENTS, record, run};
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
+use crate::binary::stderr;
 use crate::builders::{Build as _, service};
 use crate::explain::net_state::{LENT, objects, with_need};
 
+const INGRESSES: &str = "/apis/networking.k8s.io/v1/ingresses";
 const LOCAL: &[(&str, u32)] = &[("a", 200), ("b", 200), ("c", 200)];
 
 async fn explain(server: FixedServer, objects: &[Value], flags: &str) -> Value {
@@ -17,6 +19,11 @@ async fn explain(server: FixedServer, objects: &[Value], flags: &str) -> Value {
         &run(server, &format!("explain -A -ojson{flags}")).await,
         "web",
     )
+}
+
+fn groups() -> Value {
+    json!({"groups": [{"name": "networking.k8s.io",
+        "versions": [{"groupVersion": "networking.k8s.io/v1", "version": "v1"}]}]})
 }
 
 fn forbidden() -> Fault {
@@ -58,11 +65,8 @@ async fn without_the_settings_the_defaults_of_the_chart_explain_the_hints() {
 
 #[tokio::test]
 async fn all_is_well_only_if_the_routes_could_be_read() {
-    const INGRESSES: &str = "/apis/networking.k8s.io/v1/ingresses";
     let objects = with_overlap(objects(LOCAL));
-    let groups = json!({"groups": [{"name": "networking.k8s.io",
-        "versions": [{"groupVersion": "networking.k8s.io/v1", "version": "v1"}]}]});
-    let server = || running(1, &[]).with("/apis", &groups);
+    let server = || running(1, &[]).with("/apis", &groups());
     for (server, is_well) in [
         (server().with_list(INGRESSES, &[]), true),
         (server().with_fault(INGRESSES, forbidden()), false),
@@ -95,4 +99,32 @@ async fn all_is_not_well_while_a_service_waits_for_its_place() {
     assert_eq!(web["category"], "Skipped", "{web}");
     let message = web["verdict"]["message"].as_str().unwrap();
     assert!(message.contains("until the leader picks it"), "{message}");
+}
+
+#[tokio::test]
+async fn without_the_routes_the_skip_of_the_leader_holds() {
+    let mut objects = objects(&[
+        ("a", 200),
+        ("a", 200),
+        ("b", 200),
+        ("b", 200),
+        ("c", 200),
+        ("c", 200),
+    ]);
+    objects[0] = service("web").annotated("zonewise.dev/cpu-capacity", "1");
+    for endpoint in objects[1]["endpoints"].as_array_mut().unwrap() {
+        endpoint["hints"] = Value::Null;
+    }
+    objects[1] = objects[1].take().annotations(&json!({
+        "zonewise.dev/weights": "2026-01-01T00:00:00Z",
+        "zonewise.dev/tuning": "2026-01-01T00:00:00Z skip=RouteBackend",
+    }));
+    let server = || {
+        let server = running(1, &["--weights-from=load"]).with("/apis", &groups());
+        with_objects(server.with_fault(INGRESSES, forbidden()), &objects)
+    };
+    let web = record(&run(server(), "recommend -ojson").await, "web");
+    assert_eq!(web["action"], "None", "{web}");
+    let list = run(server(), "explain -A").await;
+    assert!(stderr(&list).contains("Ingresses"), "{}", stderr(&list));
 }

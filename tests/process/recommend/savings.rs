@@ -383,3 +383,43 @@ fn hints_that_the_traffic_bypasses_have_no_past_saving() {
     let savings = recommend(&files, &asking(&prometheus))["savings"].take();
     assert_figures(&savings, "/past/inZone", &[("shop", CROSSING)]);
 }
+
+#[test]
+fn a_service_that_needs_two_remedies_counts_under_neither() {
+    let mut ignoring = on_cilium();
+    ignoring[1]["data"]["enable-service-topology"] = "false".into();
+    let savings = recommend(&cluster(&ignoring, &[grpc("shop/orders")]), "")["savings"].take();
+    assert_eq!(savings["namespaces"], json!([]));
+}
+
+#[test]
+fn a_dual_stack_service_is_not_fine_while_one_address_type_lacks_its_hints() {
+    let mut slice = quiet("shop/web").objects().pop().unwrap();
+    slice["metadata"]["name"] = json!("web-v6");
+    slice["addressType"] = json!("IPv6");
+    for (number, endpoint) in slice["endpoints"]
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .enumerate()
+    {
+        endpoint["addresses"] = json!([format!("fd00::{}", number + 1)]);
+    }
+    let report = recommend(&cluster(&[slice], &[saving("shop/web")]), "");
+    let message = report["services"][0]["message"].as_str().unwrap();
+    assert!(message.contains("IPv6"), "{message}");
+    assert_figures(&report["savings"], "/now/inZone", &[("shop", CROSSING)]);
+}
+
+#[test]
+fn the_demo_counts_no_hints_that_the_data_plane_of_its_files_ignores() {
+    let mut ignoring = on_cilium();
+    ignoring[1]["data"]["enable-service-topology"] = "false".into();
+    let output = cluster(&ignoring, &[saving("shop/web")]).run("demo --once -f a");
+    assert!(
+        stdout(&output).contains("by CPU: 33% now"),
+        "{}",
+        stdout(&output)
+    );
+    assert!(stderr(&output).contains("Cilium"), "{}", stderr(&output));
+}

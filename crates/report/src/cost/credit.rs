@@ -51,17 +51,23 @@ pub struct Credit {
 
 impl Credit {
     /// For the `rows` of one Service, with its [`kubernetes_in_zone`]. Each row of a dual-stack
-    /// Service shows its whole cost, so they count as their mean.
+    /// Service shows its whole cost, so their dollars count as their mean.
     pub fn of<'a>(
         rows: impl IntoIterator<Item = &'a ServiceRow>,
         kubernetes_in_zone: Option<f64>,
     ) -> Self {
         let rows: Vec<_> = rows.into_iter().filter(|it| it.can_have_cost()).collect();
         let part = ratio(1, rows.len() as u64);
-        let mut credit = Self::default();
+        // The share in zone is that of the main row too.
+        let main = ServiceRow::main(rows.iter().copied());
+        let mut credit = Self {
+            in_zone: main
+                .and_then(|it| gain(it, kubernetes_in_zone))
+                .unwrap_or(0.0),
+            monthly_dollars: None,
+        };
         for row in rows {
             let gain = part * gain(row, kubernetes_in_zone).unwrap_or(0.0);
-            credit.in_zone += gain;
             if let Some(traffic) = &row.traffic {
                 let dollars = credit.monthly_dollars.get_or_insert_default();
                 // The cost is proportional to the share that crosses zones.

@@ -72,7 +72,10 @@ impl Filter {
 
 /// Whether a lowercase `word` of a search finds the Service `namespace/name`.
 fn finds(cluster: &Cluster, service: &str, word: &str) -> bool {
+    // kubectl names a Service like this.
+    let name = word.strip_prefix("svc/").or(word.strip_prefix("service/"));
     service.to_lowercase().contains(word)
+        || name == Some(split(service).1)
         || is_dns_name(service, word)
         || has_pod(cluster, service, word)
 }

@@ -11,11 +11,12 @@ use zonewise_hints::cluster::facts::signs::ServiceSigns;
 use zonewise_hints::cluster::facts::suitability::{Objection, Suitability};
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::split;
-use zonewise_hints::cluster::store::{Cluster, ServiceState};
+use zonewise_hints::cluster::store::{Bypass, Cluster, ServiceState};
 use zonewise_hints::cluster::usage::sampling::Sampling;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::picks::{PickInput, Sightings, ready_cores};
+use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::Settings;
 use zonewise_load::{
     NetInstallation, ReplicaFacts, ServiceCpu, ServiceLoad, Silence, Utilizations,
@@ -99,11 +100,19 @@ impl Survey<'_> {
         service: &str,
         slices: impl Iterator<Item = &'s Arc<SliceRecord>>,
     ) -> ServiceSigns {
-        match (self.source, self.sightings) {
+        let mut signs = match (self.source, self.sightings) {
             (Some(source), _) => source.signs.of(self.cluster, service, slices),
             (None, Some(sightings)) => sightings.signs(self.cluster, service, slices),
             (None, None) => ServiceSigns::default(),
+        };
+        // The leader may have read the routes that this report can't.
+        if self.lacks_routes && signs.bypass.is_none() {
+            let state = self.cluster.service(service).unwrap_or_default();
+            if state.stored_weights().and_then(|it| it.skip()) == Some(Skip::RouteBackend) {
+                signs.bypass = Some(Bypass::Route("an Ingress or a route".into()));
+            }
         }
+        signs
     }
 
     /// What speaks against hints for the Service, given these `signs`.

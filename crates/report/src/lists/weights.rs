@@ -1,6 +1,6 @@
 //! Weighs the Services against each other, for the totals of every report.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use zonewise_hints::cluster::parse::pod_id::PodId;
@@ -24,18 +24,14 @@ pub(crate) fn sizes<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Sizes {
     )
 }
 
-/// The row that stands for each Service: that of the first address type with the most endpoints.
-pub(crate) fn main_rows<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Vec<&'a ServiceRow> {
-    let mut by_name: BTreeMap<_, &ServiceRow> = BTreeMap::new();
-    for row in rows {
-        let main = by_name.entry((&row.namespace, &row.name)).or_insert(row);
-        let by_type = main.address_type.cmp(&row.address_type);
-        let order = row.ready_endpoints.cmp(&main.ready_endpoints).then(by_type);
-        if order.is_gt() {
-            *main = row;
-        }
-    }
-    by_name.into_values().collect()
+/// The [main](ServiceRow::main) row of each Service.
+pub(super) fn main_rows<'a>(rows: impl Iterator<Item = &'a ServiceRow>) -> Vec<&'a ServiceRow> {
+    let mut rows: Vec<_> = rows.collect();
+    rows.sort_by_key(|row| (&row.namespace, &row.name));
+    let services = rows.chunk_by(|a, b| (&a.namespace, &a.name) == (&b.namespace, &b.name));
+    services
+        .filter_map(|it| ServiceRow::main(it.iter().copied()))
+        .collect()
 }
 
 /// A pod with its namespace.

@@ -177,8 +177,8 @@ fn judge(
 ) -> Option<Choice> {
     let snapshot = Snapshot::take(survey.cluster, Some(name));
     let state = snapshot.service()?;
-    let rows = survey.rows(name, Depth::Remedies).into_iter();
-    let row = rows.rev().max_by_key(|row| row.ready_endpoints)?;
+    let rows = survey.rows(name, Depth::Remedies);
+    let row = ServiceRow::main(&rows)?.clone();
     let policy = Policy::of(&snapshot, name, survey.settings);
     let is_covered = policy.cover.is_some();
     let own_params = policy.params().filter(|it| !it.stands_in);
@@ -202,9 +202,20 @@ fn judge(
         },
         load: OnceCell::new(),
     };
+    let mut verdict = service.verdict();
+    let mut others = rows.iter().filter(|it| it.address_type != row.address_type);
+    if verdict.why_no_action == Some(WhyNoAction::Done)
+        && let Some(other) = others.find(|it| it.problem)
+    {
+        let message = format!(
+            "Its {} endpoints have a problem: {}.",
+            other.address_type, other.why
+        );
+        verdict = ActionVerdict::none("another address type has a problem", message);
+    }
     Some(Choice {
         service: name.clone(),
-        verdict: service.verdict(),
+        verdict,
         effect,
         row,
         if_overruled: None,

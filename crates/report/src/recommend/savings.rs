@@ -20,7 +20,7 @@ use crate::cost::Credit;
 use crate::input::filter::Filter;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
-use crate::lists::weights::{main_rows, sizes};
+use crate::lists::weights::sizes;
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 
@@ -113,7 +113,7 @@ impl SavingReport {
         history: Option<&SavingHistory>,
     ) -> Self {
         let entries = services.iter().filter_map(|(rows, credit)| {
-            let row = main_rows(rows.iter()).pop()?;
+            let row = ServiceRow::main(*rows)?;
             Some(Entry {
                 name: row.key().into(),
                 credit: *credit,

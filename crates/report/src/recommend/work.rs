@@ -25,8 +25,8 @@ use crate::lists::bypassed::bypass_caveat;
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 
-/// A Service that needs several of these counts under the last.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// A Service counts under one of these only if that alone is enough.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Work {
     MorePods,
     DataPlane,
@@ -70,6 +70,10 @@ pub(super) fn after_loop(survey: &Survey<'_>, row: &ServiceRow) -> Option<Prospe
     if row.ignored_hints_caveat().is_some() {
         reached = row.without_hints.in_zone_share?;
     } else if work == Work::MorePods && row.category == Category::Hinted {
+        // Hints that are yet to be written show nothing of what the present pods can do.
+        if row.changes {
+            return None;
+        }
         reached = service.once_narrowed()?;
     }
     service.gain(work, reached)
@@ -151,7 +155,11 @@ impl<'a> Candidate<'a> {
                     None => continue,
                 },
             };
-            needed = needed.max(Some(work));
+            // Neither remedy alone would be enough.
+            if needed.is_some_and(|other| other != work) {
+                return None;
+            }
+            needed = Some(work);
         }
         if needed.is_some() {
             return needed;

@@ -1,5 +1,6 @@
 //! One line of the list of Services.
 
+use std::cmp::Reverse;
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
@@ -317,6 +318,13 @@ impl ServiceRow {
     /// Whether the stored or the decided hints are a problem at any load.
     pub fn has_faulty_hints(&self) -> bool {
         self.drifted || self.has_hint_problem
+    }
+
+    /// The one of a Service's `rows` that stands for it: that of the first address type with the
+    /// most endpoints.
+    pub(crate) fn main<'a>(rows: impl IntoIterator<Item = &'a Self>) -> Option<&'a Self> {
+        let rows = rows.into_iter();
+        rows.min_by_key(|row| (Reverse(row.ready_endpoints), &row.address_type))
     }
 
     /// `namespace/name`.

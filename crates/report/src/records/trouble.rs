@@ -13,10 +13,10 @@ use crate::trials::figures::ServiceFigures;
 pub(crate) enum Trouble {
     /// A pod lacks headroom, or is far above the average and may lack it.
     Overload,
-    /// The stored or the decided hints are a problem at any load.
-    FaultyHints,
     /// So many endpoints count as ready although they are dead.
     DeadPods(usize),
+    /// The stored or the decided hints are a problem at any load.
+    FaultyHints,
     /// The safety net covers the Service, but can't help it.
     Unprotected,
 }
@@ -34,10 +34,10 @@ impl Trouble {
         let dead_pods = dead_pods(run, after);
         if has_overload(run.cpu.pods, measured) {
             Some(Self::Overload)
-        } else if has_faulty_hints {
-            Some(Self::FaultyHints)
         } else if dead_pods > 0 && run.is_proxied() {
             Some(Self::DeadPods(dead_pods))
+        } else if has_faulty_hints {
+            Some(Self::FaultyHints)
         } else if is_unprotected && after.ready > 0 {
             Some(Self::Unprotected)
         } else {

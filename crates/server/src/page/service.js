@@ -31,7 +31,8 @@ export const serviceView = {
   draw(app) {
     const answer = app.answers.service?.url === app.path ? app.answers.service.body : {};
     const records = answer.services ?? [];
-    const service = records.find((record) => record.addressType === app.params.type) ?? records[0];
+    const service = records.find((record) => record.addressType === app.params.type) ??
+      records.find((record) => record.problem) ?? records[0];
     const tab = (record) =>
       h("a", { href: app.href({ type: record.addressType, pods: null, offset: null }), "aria-current": record === service }, record.addressType);
     return [

@@ -1,5 +1,7 @@
 //! `PreferSameZone`, for a quiet Service that a Namespace's Overlap can't reach.
 
+use zonewise_hints::cluster::facts::suitability::Objection;
+use zonewise_hints::cluster::store::Bypass;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Cover, NetSwitch};
 use zonewise_hints::words::share;
@@ -15,6 +17,11 @@ use crate::recommend::verdict::ActionVerdict;
 impl Subject<'_> {
     /// `PreferSameZone` if the Service is a candidate, and else the `other` verdict.
     pub(super) fn same_zone_or(&self, other: ActionVerdict) -> ActionVerdict {
+        // The trial below drops the stored skip, which may be the only sign of a route.
+        let has_route = |it: &Objection| matches!(it, Objection::Bypass(Bypass::Route(_)));
+        if self.objections.iter().any(has_route) {
+            return other;
+        }
         let mut preview = NetPreview::default();
         preview.try_candidate(self.survey, self.name);
         if let Some(verdict) = preview.candidates.first().and_then(|it| self.candidate(it)) {
