@@ -6,7 +6,7 @@ use super::net_state::{running, with_objects};
 use super::{DEPLOYMENTS, record, run};
 use crate::api_server::Fault;
 use crate::api_server::fixed::FixedServer;
-use crate::binary::stderr;
+use crate::binary::{stderr, stdout};
 use crate::builders::{Build as _, service};
 use crate::explain::net_state::{LENT, objects, with_need};
 
@@ -123,7 +123,13 @@ async fn without_the_routes_the_skip_of_the_leader_holds() {
         let server = running(1, &["--weights-from=load"]).with("/apis", &groups());
         with_objects(server.with_fault(INGRESSES, forbidden()), &objects)
     };
-    let web = record(&run(server(), "recommend -ojson").await, "web");
+    let advice = run(server(), "recommend -ojson").await;
+    assert!(
+        stdout(&advice).contains("may not list"),
+        "{}",
+        stdout(&advice)
+    );
+    let web = record(&advice, "web");
     assert_eq!(web["action"], "None", "{web}");
     let list = run(server(), "explain -A").await;
     assert!(stderr(&list).contains("Ingresses"), "{}", stderr(&list));

@@ -5,6 +5,7 @@ use zonewise_hints::cluster::metadata::annotations::SPREAD;
 
 use super::busy::{report, report_by_pod, set_limit};
 use super::{EVEN, SKEWED, ZONES, add, cluster, shows, start, status};
+use crate::api_server::Fault;
 use crate::api_server::watches::Resource;
 use crate::binary::Serve;
 use crate::builders::Build as _;
@@ -109,8 +110,11 @@ async fn the_leader_weighs_a_namespace_that_it_does_not_measure_by_its_cpu() {
     weigh_cart_in("bank").await;
 }
 
+/// The metrics of a namespace that comes first can't be read.
 async fn weigh_cart_in(namespace: &str) {
     let api = cluster();
+    api.objects
+        .put(Resource::Services, service("web").in_namespace("bad"));
     add(&api, "shop/web", "Overlap", "load");
     api.objects
         .put(Resource::Services, service("cart").in_namespace(namespace));
@@ -124,6 +128,9 @@ async fn weigh_cart_in(namespace: &str) {
     );
     let report = |cart: u32| {
         api.set_metrics(move |namespace| {
+            if namespace == "bad" {
+                return Fault::status(500, "InternalError");
+            }
             let pod = |name: String, millicores: u32| {
                 json!({
                     "metadata": {"namespace": namespace, "name": name},

@@ -187,6 +187,9 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     }
     if recommendation.has_changes() {
         caveats.extend(of_node_flags());
+    }
+    // Most files have no routes. In a cluster, the leader may know routes that undo the forecast.
+    if recommendation.has_changes() || view.files().is_none() {
         caveats.extend(view.unseen_routes());
     }
     if let Some(names) = names(|it| it.is_large_and_left_out) {

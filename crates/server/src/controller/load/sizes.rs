@@ -6,8 +6,7 @@ use std::sync::Arc;
 use tokio::time::sleep;
 use zonewise_client::samples::source::Cause;
 use zonewise_hints::cluster::split;
-use zonewise_hints::cluster::usage::samples::Samples;
-use zonewise_report::service_cores;
+use zonewise_report::{ServiceCores, service_cores};
 
 use super::LoadLoop;
 
@@ -45,14 +44,23 @@ impl LoadLoop {
             if is_measured || (is_known && number % WINDOWS != turn) {
                 continue;
             }
-            let samples = match self.source.read(Some(namespace)).await {
-                Ok(mut all) => all.remove(namespace).unwrap_or_default(),
-                Err(error) if error.cause == Cause::Forbidden => Samples::default(),
-                // A source that fails gets no further request in this window.
-                Err(_) => return,
-            };
-            let cores = service_cores(&self.cluster, services, &samples);
-            self.loads.set_cores(namespace, cores);
+            match self.source.read(Some(namespace)).await {
+                Ok(mut all) => {
+                    let samples = all.remove(namespace).unwrap_or_default();
+                    let cores = service_cores(&self.cluster, services, &samples);
+                    self.loads.set_cores(namespace, cores);
+                }
+                Err(error) => {
+                    // It then waits for its turn, and so holds up no other namespace.
+                    if !is_known {
+                        self.loads.set_cores(namespace, ServiceCores::new());
+                    }
+                    // Each further read could take the whole timeout too.
+                    if error.cause == Cause::Slow {
+                        return;
+                    }
+                }
+            }
         }
     }
 }
