@@ -272,6 +272,15 @@ test("uneven pods get steps to move them, and the keyboard copies the snippet", 
   await audit();
 });
 
+test("a dual-stack Service opens on the address type that has a problem", async (t) => {
+  const [web, hinted] = service("web", [1, 1, 1], { mode: OVERLAP });
+  const endpoints = hinted.endpoints.map(({ zone }, index) => ({ addresses: [`fd00::${index + 1}`], zone }));
+  const drifted = { ...hinted, metadata: { ...hinted.metadata, name: "web-v6" }, addressType: "IPv6", endpoints };
+  for (const endpoint of hinted.endpoints) endpoint.hints = { forZones: [{ name: endpoint.zone }] };
+  await open(await serve(t, [...nodes(), web, hinted, drifted]), "services/shop/web");
+  await shows("[aria-current]", ["IPv6"]);
+});
+
 test("equal figures and zeros are left out", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [1, 0, 0])]));
   await shows(".totals > :first-child dd", ["33%", ""]);
@@ -280,8 +289,9 @@ test("equal figures and zeros are left out", async (t) => {
   await open(priced);
   const { totals } = await (await fetch(`${priced.url}api/v1/summary`)).json();
   const stages = (figure) => ({ withoutHints: figure, now: figure, after: figure, possible: figure });
-  const traffic = { ...totals.traffic, inZoneShare: stages(1), monthlyCost: stages(0), monthlySavingFromNow: 0, placementSaving: 0 };
-  await answerWith({ totals: { ...totals, traffic, measured: { ...totals.measured, overloaded: 0 } }, traffic: { state: "Ok" } });
+  const traffic = { ...totals.traffic, monthlyCost: stages(0), monthlySavingFromNow: 0, placementSaving: 0 };
+  const measured = { ...totals.measured, overloaded: 0 };
+  await answerWith({ totals: { ...totals, ...stages({ inZoneShare: 1 }), traffic, measured }, traffic: { state: "Ok" } });
   await shows(".totals .value", ["100%", "None", "3 Services", "$0"]);
   assert.doesNotMatch((await texts(".totals, .basis")).join(), /\$0\.00|with pending hints|[Pp]ossible|without hints/);
 });
@@ -802,7 +812,7 @@ test("tabs list the Services that are skipped, and those that are switched off",
 
 test("the search finds words, a DNS name and the name of a pod", async () => {
   const pod = "checkout-79c6d5f4b8-4hq8z";
-  for (const text of ["shop checkout", "checkout.shop", "checkout.shop.svc.cluster.local", pod, `pod/${pod}`, `shop/${pod}`]) {
+  for (const text of ["shop checkout", "svc/checkout", "checkout.shop", "checkout.shop.svc.cluster.local", pod, `pod/${pod}`, `shop/${pod}`]) {
     await open(priced);
     await shows(NAMES, /search/);
     await browser.findElement({ css: "input" }).sendKeys(text);
