@@ -8,7 +8,10 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"strings"
 	"time"
+
+	"zonewise.dev/nodes/workload/control"
 )
 
 // deadlineHeader lets a server drop an expired request. With one thread, it would notice a closed connection too late.
@@ -19,12 +22,13 @@ const transportsPerZone = 20
 
 // transports calls a Service as Go programs do by default: each keeps up to two idle connections, and dials if both are in use.
 type transports struct {
-	url string
-	all []*http.Transport
+	url  string
+	text string
+	all  []*http.Transport
 }
 
-func newTransports(address string) transports {
-	t := transports{url: "http://" + address}
+func newTransports(address string, page control.Page) transports {
+	t := transports{url: "http://" + address + page.Path, text: page.Text}
 	for range transportsPerZone {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.Proxy = nil
@@ -54,8 +58,14 @@ func (t transports) call(deadline time.Time) (string, error) {
 		return "", err
 	}
 	defer response.Body.Close()
-	pod, err := io.ReadAll(response.Body)
-	return string(pod), err
+	body, err := io.ReadAll(response.Body)
+	if err != nil || t.text == "" {
+		return string(body), err
+	}
+	if response.StatusCode != http.StatusOK || !strings.Contains(string(body), t.text) {
+		return "", fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(body)))
+	}
+	return t.text, nil
 }
 
 // answerHTTP answers one GET, and reports whether the connection stays open. A request without a deadline is a probe: it

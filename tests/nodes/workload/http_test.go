@@ -3,11 +3,16 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"zonewise.dev/nodes/workload/control"
 )
 
 func TestGosTransportsKeepTheirConnections(t *testing.T) {
@@ -28,7 +33,7 @@ func TestGosTransportsKeepTheirConnections(t *testing.T) {
 			go s.serve(connection)
 		}
 	}()
-	clients := newTransports(listener.Addr().String())
+	clients := newTransports(listener.Addr().String(), control.Page{})
 	for range 10 * transportsPerZone {
 		if pod, err := clients.call(time.Now().Add(time.Minute)); pod != "web-1" || err != nil {
 			t.Fatal(pod, err)
@@ -36,6 +41,22 @@ func TestGosTransportsKeepTheirConnections(t *testing.T) {
 	}
 	if found := connections.Load(); found > transportsPerZone {
 		t.Errorf("%d connections", found)
+	}
+}
+
+func TestAPageNeedsItsTextAndTheStatusOK(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
+		if request.URL.Path == "/broken" {
+			response.WriteHeader(http.StatusInternalServerError)
+		}
+		io.WriteString(response, request.URL.RawQuery)
+	}))
+	defer server.Close()
+	for path, isGood := range map[string]bool{"/?a-driver": true, "/?null": false, "/broken?a-driver": false} {
+		clients := newTransports(server.Listener.Addr().String(), control.Page{Path: path, Text: "driver"})
+		if _, err := clients.call(time.Now().Add(time.Minute)); (err == nil) != isGood {
+			t.Errorf("%s has the error %v", path, err)
+		}
 	}
 }
 

@@ -40,7 +40,7 @@ func (s *scheduler) follow(schedule control.Schedule) struct{} {
 	for service, stream := range schedule.Streams {
 		var records []*record
 		for range stream.Rates {
-			r := &record{result: control.Result{Answers: map[string]int{}, Latencies: map[int]int{}}}
+			r := &record{result: control.Result{Answers: map[string]int{}, Latencies: map[int]int{}, Messages: map[string]int{}}}
 			r.pending.Add(1)
 			records = append(records, r)
 		}
@@ -64,7 +64,7 @@ func (s *scheduler) results(period int) control.Results {
 func send(schedule control.Schedule, stream control.Stream, records []*record) {
 	call := newPool(stream).call
 	if stream.UsesGoHTTP {
-		call = newTransports(stream.Address).call
+		call = newTransports(stream.Address, stream.Page).call
 	}
 	if stream.Channels > 0 {
 		call = newChannels(stream).call
@@ -105,6 +105,7 @@ func (r *record) measure(call func(deadline time.Time) (string, error), due time
 	case err != nil:
 		log.Print(err)
 		r.result.Errors++
+		r.result.Messages[err.Error()]++
 	default:
 		r.result.Answers[pod]++
 		r.result.Latencies[int(math.Ceil(latency.Seconds()*1000))]++

@@ -41,7 +41,7 @@ func TestARequestEndsAsAnAnswerATimeoutOrAnError(t *testing.T) {
 	}()
 	defer listener.Close()
 	connections := newPool(control.Stream{Address: listener.Addr().String()}).call
-	r := record{result: control.Result{Answers: map[string]int{}, Latencies: map[int]int{}}}
+	r := record{result: control.Result{Answers: map[string]int{}, Latencies: map[int]int{}, Messages: map[string]int{}}}
 	r.measure(connections, time.Now())
 	r.measure(connections, time.Now())
 	r.measure(connections, time.Now().Add(-control.Timeout))

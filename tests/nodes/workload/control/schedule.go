@@ -25,10 +25,19 @@ type Stream struct {
 	Lifetime time.Duration
 	// UsesGoHTTP leaves the connections to Go's default Transport. Lifetime then has no effect.
 	UsesGoHTTP bool
+	// Page is what UsesGoHTTP gets from a server other than the workload's own.
+	Page Page
 	// Channels replaces the pool with so many gRPC connections, unless it is 0.
 	Channels int
 	// Rates has the requests a second in each period.
 	Rates []float64
+}
+
+// Page is an answer that does not name its pod. A Result counts such answers under their Text.
+type Page struct {
+	Path string
+	// Text is a part of each good answer. An answer without it is an error.
+	Text string
 }
 
 // Result is what became of the requests that were due in one period.
@@ -40,6 +49,8 @@ type Result struct {
 	Timeouts  int
 	// Errors counts the requests that failed before their timeout.
 	Errors int
+	// Messages counts the same requests by the message of their error.
+	Messages map[string]int
 	// Delay is the most by which the client itself was late with a request.
 	Delay time.Duration
 }
