@@ -32,6 +32,7 @@ func TestOnRealNodes(t *testing.T) {
 		// TESTS is a pattern, so either word selects this test.
 		{"recommend-candidate", thePrintedCommandsTakeTwoServicesThereAndBack},
 		{"namespace", oneAnnotationPicksTheServicesOfANamespace},
+		{"four-steps", theFourStepsReachWhatRecommendReports},
 		{"safe-start", aBareOptInLosesNoRequest},
 		{"kept-connections", keptConnectionsLoseNoRequestInTwoRestarts},
 		{"unequal-pods", aStartEndsWithPodsThatDiffer},

@@ -1,0 +1,249 @@
+package nodes
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"os"
+	"strings"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"zonewise.dev/nodes/kube"
+)
+
+const (
+	// warmUpTime lets the clients open their connections before any hint exists.
+	warmUpTime = 15 * time.Second
+	// steadyTime is how long a phase without a change lasts.
+	steadyTime = 3 * startWindow
+	// longestStart keeps the test under 25 minutes. The README names 7 to 30 windows. A longer start is measured as it is then.
+	longestStart = 48 * startWindow
+	// reportTolerance is how far the reported share of the traffic in zone may be from the counted one.
+	reportTolerance = 0.05
+)
+
+// phase is a part of the scene that each routing goes through.
+type phase struct {
+	name string
+	// change is nil if the phase is steady.
+	change func(*testing.T)
+}
+
+var phases = []phase{{"before", nil}, {"rollouts", rollOutEachTier}, {"lost pod", loseAPodOfRoute}, {"after", nil}}
+
+// routing is a way to route HotROD's traffic, with what it led to in each phase.
+type routing struct {
+	name string
+	// adopt changes the running application.
+	adopt func(*testing.T)
+	// checkSteady, if there is one, judges the bytes of each steady phase.
+	checkSteady func(t *testing.T, phase string, counted byteCounts)
+	seen        map[string]observation
+}
+
+// adoption is the phase in which a routing comes into effect. Its length differs, so the table leaves it out.
+const adoption = "adoption"
+
+func theFourStepsReachWhatRecommendReports(t *testing.T) {
+	if os.Getenv("NODES_STATE") == "" {
+		t.Skip("only the nodes of with-nodes can be entered")
+	}
+	noHints := &routing{name: "no hints", adopt: func(*testing.T) {}}
+	sameZone := &routing{name: "PreferSameZone", adopt: preferSameZone}
+	zonewise := &routing{name: "zonewise", adopt: followTheFourSteps, checkSteady: expectReportNearCount}
+	routings := []*routing{noHints, sameZone, zonewise}
+	for _, it := range routings {
+		t.Run(it.name, func(t *testing.T) {
+			t.Cleanup(func() { removeAll(t) })
+			it.play(t)
+		})
+	}
+	t.Log("\n" + comparison(routings))
+
+	for phase, seen := range zonewise.seen {
+		if control, isPlayed := noHints.seen[phase]; isPlayed && seen.failed() > control.failed() {
+			t.Errorf("%s: %d requests failed with zonewise, and %d without hints", phase, seen.failed(), control.failed())
+		}
+	}
+}
+
+// play starts HotROD anew, so that no routing inherits the connections of another.
+func (it *routing) play(t *testing.T) {
+	it.seen = map[string]observation{}
+	app := startHotrod(t)
+	time.Sleep(warmUpTime)
+	it.adopt(t)
+	it.record(t, adoption, app.observe(t))
+	for _, phase := range phases {
+		if phase.change == nil {
+			time.Sleep(steadyTime)
+		} else {
+			phase.change(t)
+		}
+		it.record(t, phase.name, app.observe(t))
+		if phase.change == nil && it.checkSteady != nil {
+			it.checkSteady(t, phase.name, it.seen[phase.name].bytes)
+		}
+	}
+}
+
+func (it *routing) record(t *testing.T, phase string, seen observation) {
+	it.seen[phase] = seen
+	for message, count := range seen.failures {
+		t.Logf("%s: %d of %d requests failed: %s", phase, count, seen.requests(), message)
+	}
+}
+
+// preferSameZone is Kubernetes' own routing, without zonewise.
+func preferSameZone(t *testing.T) {
+	for _, tier := range tiers {
+		run(t, "kubectl", "-n", shop, "patch", "service", tier.name, "-p", `{"spec": {"trafficDistribution": "PreferSameZone"}}`)
+		awaitHints(t, tier.name, inZone)
+	}
+	time.Sleep(proxyDelay)
+}
+
+// followTheFourSteps runs the README's commands. The short window is the only value that it adds.
+func followTheFourSteps(t *testing.T) {
+	terminal := newTerminal(t)
+	// recommend needs a sample of each pod from after its warm-up.
+	time.Sleep(time.Minute)
+	var commands []string
+	for _, block := range blocksOf(t, "README.md", "## Four steps") {
+		if block.language == "sh" {
+			commands = append(commands, block.lines...)
+		}
+	}
+	for _, command := range commands {
+		if strings.HasPrefix(command, "helm install ") {
+			command += fmt.Sprintf(" --set loadWindowSeconds=%.0f", startWindow.Seconds())
+		}
+		if !isBuild(command) {
+			show(t, terminal, command)
+		}
+	}
+	awaitReplicas(t)
+	watchTheStarts(t)
+	show(t, terminal, commands[len(commands)-1])
+}
+
+// watchTheStarts logs each step of the safe starts, until all have ended or their time is over.
+func watchTheStarts(t *testing.T) {
+	began := time.Now()
+	tunings := map[string]string{}
+	for time.Since(began) < longestStart {
+		time.Sleep(startWindow)
+		haveEnded := true
+		for _, tier := range tiers {
+			tuning := storedTuning(t, tier.name)
+			if tuning != tunings[tier.name] {
+				t.Logf("after %s: %s has the hints %s, and the tuning %q",
+					time.Since(began).Round(time.Second), tier.name, kube.Hints(endpointsOf(t, tier.name)), tuning)
+			}
+			tunings[tier.name] = tuning
+			// A skipped Service has no tuning, and can still join.
+			if tuning == "" || strings.Contains(tuning, "cause=start") {
+				haveEnded = false
+			}
+		}
+		if haveEnded {
+			return
+		}
+	}
+	t.Logf("not all starts have ended within %s", longestStart)
+}
+
+// shopReport has the keys of recommend's JSON that say what is reached.
+type shopReport struct {
+	Services []struct {
+		Name   string
+		Share  float64
+		InZone struct{ Now float64 }
+	}
+	Totals struct {
+		WeighedBy string
+		InZone    struct{ Now float64 }
+	}
+}
+
+func reportOnShop(t *testing.T, flags ...string) shopReport {
+	t.Helper()
+	var report shopReport
+	output := run(t, append([]string{"zonewise", "recommend", "-n", shop, "-o", "json"}, flags...)...)
+	check(t, json.Unmarshal([]byte(output), &report))
+	return report
+}
+
+// describe shows a Service's traffic in zone, and its part of the total.
+func (it shopReport) describe(name string) string {
+	for _, service := range it.Services {
+		if service.Name == name {
+			return shareAndWeight(service.InZone.Now, service.Share)
+		}
+	}
+	return "-"
+}
+
+func shareAndWeight(inZone, weight float64) string {
+	return fmt.Sprintf("%.1f %% (%.0f %%)", 100*inZone, 100*weight)
+}
+
+// expectReportNearCount judges the report of the README's command. It only logs the one with the kubelets' bytes.
+func expectReportNearCount(t *testing.T, phase string, counted byteCounts) {
+	plain, withBytes := reportOnShop(t), reportOnShop(t, "--bytes-from", "kubelets")
+	total := counted.total()
+	rows := []string{fmt.Sprintf("in zone (weight)\tcounted\trecommend, by %s\twith the kubelets, by %s\thints\ttuning",
+		plain.Totals.WeighedBy, withBytes.Totals.WeighedBy)}
+	for _, tier := range tiers {
+		count := counted[tier.name]
+		rows = append(rows, strings.Join([]string{
+			tier.name, shareAndWeight(count.inZone(), float64(count.all)/float64(total.all)),
+			plain.describe(tier.name), withBytes.describe(tier.name), kube.Hints(endpointsOf(t, tier.name)), storedTuning(t, tier.name),
+		}, "\t"))
+	}
+	rows = append(rows, fmt.Sprintf("all\t%.1f %%\t%.1f %%\t%.1f %%\t\t",
+		100*total.inZone(), 100*plain.Totals.InZone.Now, 100*withBytes.Totals.InZone.Now))
+	t.Logf("%s:\n%s", phase, aligned(rows))
+	show(t, newTerminal(t), recommend+" -n shop")
+
+	if math.Abs(plain.Totals.InZone.Now-total.inZone()) > reportTolerance {
+		t.Errorf("%s: recommend reports %.1f %% in zone, but the nodes have counted %.1f %%",
+			phase, 100*plain.Totals.InZone.Now, 100*total.inZone())
+	}
+}
+
+// comparison is a table with a row for each phase and routing. Phases differ in length, so the bytes are those of one request.
+func comparison(routings []*routing) string {
+	header := "phase\trouting\trequests\tfailed\tsimulated errors\tp50 ms\tp99 ms\tbytes across zones, a request\tin zone"
+	for _, tier := range tiers {
+		header += "\t" + tier.name
+	}
+	rows := []string{header}
+	for _, phase := range phases {
+		for _, routing := range routings {
+			seen, isPlayed := routing.seen[phase.name]
+			if !isPlayed {
+				continue
+			}
+			total := seen.bytes.total()
+			row := fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%.1f %%", phase.name, routing.name, seen.requests(), seen.failed(), seen.simulated,
+				seen.percentile(50), seen.percentile(99), total.crossed/seen.requests(), 100*total.inZone())
+			for _, tier := range tiers {
+				row += fmt.Sprintf("\t%.0f %%", 100*seen.bytes[tier.name].inZone())
+			}
+			rows = append(rows, row)
+		}
+	}
+	return aligned(rows)
+}
+
+// aligned lays out rows whose cells are separated by tabs.
+func aligned(rows []string) string {
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, strings.Join(rows, "\n"))
+	table.Flush()
+	return text.String()
+}
