@@ -25,7 +25,7 @@ async fn a_server_that_is_behind_the_cache_is_listed_again_once() {
     zonewise.wait_for_shares(THIRDS).await;
     assert_eq!(zonewise.admit(&web()), PLANNED);
 
-    wait_for_requests(&api, Nodes, Verb::Watch, 3).await;
+    // Only a watch can bring this change, unless zonewise lists a third time.
     api.put(Nodes, node("n-a", "a", 16));
     zonewise.wait_for_shares("a 67, b 17, c 17").await;
     assert_eq!(api.requests(Nodes, Verb::List).len(), 2);
