@@ -46,3 +46,9 @@ pub mod usage;
 pub fn split(full_name: &str) -> (&str, &str) {
     full_name.split_once('/').unwrap_or(("", full_name))
 }
+
+/// Groups sorted `namespace/name`s: each namespace, with the names that are in it.
+pub fn by_namespace<T: AsRef<str>>(names: &[T]) -> impl Iterator<Item = (&str, &[T])> {
+    let groups = names.chunk_by(|one, other| split(one.as_ref()).0 == split(other.as_ref()).0);
+    groups.map(|group| (split(group[0].as_ref()).0, group))
+}

@@ -10,9 +10,9 @@ use jiff::Timestamp;
 use zonewise_files::{FileError, LeanObjects, Warning, reachable};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, ClusterOptions, Writer};
 use zonewise_hints::cluster::usage::sampling::Sampling;
+use zonewise_hints::cluster::{by_namespace, split};
 use zonewise_hints::picks::{SeenPods, Sightings, SignSources};
 use zonewise_load::{NamespaceLoad, PodReadings};
 use zonewise_report::{measure_once, service_cores};
@@ -125,10 +125,8 @@ pub fn measure(status: &StatusState, proxied: ProxiedServices, sampling: Option<
         store.set_pods(&service, pods.unwrap_or_default());
     }
     let names = status.cluster.service_names();
-    let namespaces = Vec::from_iter(names.chunk_by(|one, other| split(one).0 == split(other).0));
-    store.retain_cores(&namespaces);
-    for services in namespaces {
-        let (namespace, _) = split(&services[0]);
+    store.retain_cores(&names);
+    for (namespace, services) in by_namespace(&names) {
         let samples = sampling.and_then(|it| it.samples.get(namespace));
         let cores = samples.map(|it| service_cores(&status.cluster, services, it));
         store.set_cores(namespace, cores.unwrap_or_default());

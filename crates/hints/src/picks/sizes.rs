@@ -56,7 +56,7 @@ impl Sizes {
     }
 
     /// Each of the `services` counts by its ready pods.
-    pub fn of_pods(services: &[(String, usize)]) -> Self {
+    fn of_pods(services: &[(String, usize)]) -> Self {
         let pods = services.iter().map(|(_, pods)| ratio(*pods as u64, 1));
         Self::new(Weighing::Pods, services, pods.map(Some))
     }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use zonewise_hints::cluster::by_namespace;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::routed::routed_endpoints;
 use zonewise_hints::cluster::store::{Bypass, Cluster};
 use zonewise_hints::cluster::usage::samples::Samples;
@@ -19,8 +19,8 @@ pub type ServiceCores = HashMap<Arc<str>, f64>;
 pub fn sampled_cores(cluster: &Cluster, sampling: &Sampling) -> ServiceCores {
     let mut all = ServiceCores::new();
     let names = cluster.service_names();
-    for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
-        if let Some(samples) = sampling.samples.get(split(&services[0]).0) {
+    for (namespace, services) in by_namespace(&names) {
+        if let Some(samples) = sampling.samples.get(namespace) {
             all.extend(service_cores(cluster, services, samples));
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jiff::SignedDuration;
-use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::by_namespace;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::cluster::usage::sampling::Sampling;
@@ -68,10 +68,9 @@ fn measure(
     let mut loads = ServiceLoads::new();
 
     let no_samples = Samples::default();
-    // The names are sorted, so each chunk has the Services of one namespace.
     let names = cluster.service_names();
-    for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
-        let samples = sampling.samples.get(split(&services[0]).0);
+    for (name, services) in by_namespace(&names) {
+        let samples = sampling.samples.get(name);
         let samples = samples.unwrap_or(&no_samples);
         let namespace = NamespaceLoad::new(cluster, settings, samples);
         for service in services.iter().filter(|it| filter.selects(cluster, it)) {

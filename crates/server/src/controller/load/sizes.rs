@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::sleep;
 use zonewise_client::samples::source::Cause;
-use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::by_namespace;
 use zonewise_report::{ServiceCores, service_cores};
 
 use super::LoadLoop;
@@ -24,17 +24,15 @@ impl LoadLoop {
                 continue;
             }
             let names = self.cluster.service_names();
-            let namespaces = names.chunk_by(|one, other| split(one).0 == split(other).0);
-            let namespaces: Vec<_> = namespaces.collect();
-            self.loads.retain_cores(&namespaces);
-            self.read_sizes(&namespaces, turn).await;
+            self.loads.retain_cores(&names);
+            self.read_sizes(&names, turn).await;
         }
     }
 
-    /// Reads the new `namespaces`, and those whose `turn` it is. Each is given by its Services.
-    async fn read_sizes(&self, namespaces: &[&[Arc<str>]], turn: usize) {
-        for (number, services) in namespaces.iter().enumerate() {
-            let (namespace, _) = split(&services[0]);
+    /// Reads those namespaces of the sorted `names` that are new, or whose `turn` it is.
+    async fn read_sizes(&self, names: &[Arc<str>], turn: usize) {
+        let namespaces: Vec<_> = by_namespace(names).collect();
+        for (number, (namespace, services)) in namespaces.into_iter().enumerate() {
             let (is_measured, is_known) = self.loads.read(|it| {
                 (
                     it.namespaces.contains_key(namespace),

@@ -214,9 +214,9 @@ impl LoadStore {
         }
     }
 
-    /// Forgets the cores of all but these `namespaces`, each of which is given by its Services.
-    pub(crate) fn retain_cores(&self, namespaces: &[&[Arc<str>]]) {
-        let kept: BTreeSet<&str> = namespaces.iter().map(|it| split(&it[0]).0).collect();
+    /// Forgets the cores of the namespaces that have none of these `services`.
+    pub(crate) fn retain_cores(&self, services: &[Arc<str>]) {
+        let kept: BTreeSet<&str> = services.iter().map(|name| split(name).0).collect();
         let loads = &mut *self.loads();
         for (_, gone) in loads
             .cores

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use zonewise_hints::cluster::metadata::pick::Pick;
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::cluster::{by_namespace, split};
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Cover, NetSwitch, Policy};
 use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
@@ -31,7 +31,7 @@ pub(super) fn find(
 ) -> Vec<NamespaceTargets> {
     let names = cluster.service_names();
     let mut found = Vec::new();
-    for services in names.chunk_by(|one, other| split(one).0 == split(other).0) {
+    for (_, services) in by_namespace(&names) {
         let targets = find_in_namespace(cluster, settings, measure_all, services);
         if !targets.wanted.is_empty() {
             found.push(targets);

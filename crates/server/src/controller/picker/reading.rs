@@ -15,8 +15,8 @@ use zonewise_client::samples::metrics_api::not_installed;
 use zonewise_client::samples::source::{Cause, SampleSource as _, SourceError};
 use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::status_api::summary::PickingSummary;
+use zonewise_hints::cluster::by_namespace;
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::picks::{SeenPods, Sightings};
@@ -108,10 +108,8 @@ impl Picker {
             .by_service
             .retain(|name, _| names.binary_search(name).is_ok());
         let mut earlier = std::mem::take(&mut reads.by_namespace);
-        let namespaces = names.chunk_by(|one, other| split(one).0 == split(other).0);
         let mut due = Vec::new();
-        for services in namespaces {
-            let (namespace, _) = split(&services[0]);
+        for (namespace, services) in by_namespace(names) {
             let read = earlier.remove(namespace);
             let is_new = |it: &Arc<str>| waiting.contains(it) && !reads.by_service.contains_key(it);
             let is_fresh = read.as_ref().is_some_and(|it| {
