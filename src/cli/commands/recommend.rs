@@ -274,10 +274,11 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
         return Err(Failure::usage(risk));
     }
     let price = args.price.price_per_gb;
-    let source = view
-        .traffic_source()
-        .filter(|_| !args.output.is_for_applying());
+    let source = view.traffic_source();
     let read_history = async {
+        if args.output.is_for_applying() {
+            return None;
+        }
         let source = source?;
         Some(prometheus::savings::read(&source.prometheus, &source.matchers).await)
     };

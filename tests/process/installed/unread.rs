@@ -30,6 +30,23 @@ fn forbidden() -> Fault {
     Fault::status(403, "Forbidden")
 }
 
+/// A Service without settings and hints, with two quiet pods in each zone.
+fn unhinted() -> Vec<Value> {
+    let mut objects = objects(&[
+        ("a", 200),
+        ("a", 200),
+        ("b", 200),
+        ("b", 200),
+        ("c", 200),
+        ("c", 200),
+    ]);
+    objects[0] = service("web").annotated("zonewise.dev/cpu-capacity", "1");
+    for endpoint in objects[1]["endpoints"].as_array_mut().unwrap() {
+        endpoint["hints"] = Value::Null;
+    }
+    objects
+}
+
 fn with_overlap(mut objects: Vec<Value>) -> Vec<Value> {
     let web = service("web").annotated("zonewise.dev/cpu-capacity", "1");
     objects[0] = web.mode("zonewise.dev/Overlap");
@@ -83,18 +100,7 @@ async fn all_is_well_only_if_the_routes_could_be_read() {
 
 #[tokio::test]
 async fn all_is_not_well_while_a_service_waits_for_its_place() {
-    let mut objects = objects(&[
-        ("a", 200),
-        ("a", 200),
-        ("b", 200),
-        ("b", 200),
-        ("c", 200),
-        ("c", 200),
-    ]);
-    objects[0] = service("web").annotated("zonewise.dev/cpu-capacity", "1");
-    for endpoint in objects[1]["endpoints"].as_array_mut().unwrap() {
-        endpoint["hints"] = Value::Null;
-    }
+    let objects = unhinted();
     let web = explain(running(1, &["--weights-from=load"]), &objects, "").await;
     assert_eq!(web["category"], "Skipped", "{web}");
     let message = web["verdict"]["message"].as_str().unwrap();
@@ -103,18 +109,7 @@ async fn all_is_not_well_while_a_service_waits_for_its_place() {
 
 #[tokio::test]
 async fn without_the_routes_the_skip_of_the_leader_holds() {
-    let mut objects = objects(&[
-        ("a", 200),
-        ("a", 200),
-        ("b", 200),
-        ("b", 200),
-        ("c", 200),
-        ("c", 200),
-    ]);
-    objects[0] = service("web").annotated("zonewise.dev/cpu-capacity", "1");
-    for endpoint in objects[1]["endpoints"].as_array_mut().unwrap() {
-        endpoint["hints"] = Value::Null;
-    }
+    let mut objects = unhinted();
     objects[1] = objects[1].take().annotations(&json!({
         "zonewise.dev/weights": "2026-01-01T00:00:00Z",
         "zonewise.dev/tuning": "2026-01-01T00:00:00Z skip=RouteBackend",

@@ -71,8 +71,12 @@ fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
     for (address, (endpoint, role)) in roles(run) {
         let reading = endpoint.pod.and_then(|pod| readings.get(&pod));
         // metrics-server keeps serving the last sample of a node that has stopped reporting.
-        let lost_node = endpoint.node.filter(|it| capacity.facts.dead.contains(it));
-        let current = reading.filter(|_| lost_node.is_none() || capacity.frozen);
+        let is_lost = |node| !capacity.frozen && capacity.facts.dead.contains(&node);
+        let current = if endpoint.node.is_some_and(is_lost) {
+            None
+        } else {
+            reading
+        };
         by_role.entry(role).or_default().push(PodReport {
             name: reading.map(|it| it.name.as_str().into()),
             address,
