@@ -183,6 +183,7 @@ fn a_start_takes_no_step_while_only_an_elected_pod_works() {
         ("a c", vec![13.0, 6.0]),
         ("a c", vec![15.0, 8.0]),
         ("a b c", vec![150.0, 10.0, 10.0]),
+        ("a a b c", vec![20.0, 22.0, 8.0, 8.0]),
     ] {
         let mut world = starting(pods);
         for minute in 1..=30 {
@@ -195,6 +196,19 @@ fn a_start_takes_no_step_while_only_an_elected_pod_works() {
         }
         assert_eq!(wait(&world), SpreadWait::IdlePeer, "{millicores:?}");
     }
+}
+
+#[test]
+fn quiet_pods_that_differ_by_degrees_all_work() {
+    let mut world = starting(SIX);
+    let millicores = [11.4, 10.4, 7.4, 6.3, 17.7, 15.4];
+    let mut has_stepped = false;
+    for minute in 1..=10 {
+        let now = crate::now() + minute * super::MINUTE;
+        let observation = world.observe_without_write(&super::samples(&millicores, now), now);
+        has_stepped |= !observation.writes.is_empty();
+    }
+    assert!(has_stepped, "{:?}", wait(&world));
 }
 
 #[test]

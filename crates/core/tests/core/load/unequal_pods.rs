@@ -333,3 +333,16 @@ fn noise_does_not_delay_the_help_for_busy_pods() {
     world.play(2, &[1.5, 0.0, 0.0]);
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Busy));
 }
+
+/// HotROD's busiest tier has such pods on real nodes.
+#[test]
+fn noisy_pods_of_eleven_millicores_keep_all_traffic_in_zone_within_seventy_windows() {
+    for seed in 0..20 {
+        let mut world = noisy(seed);
+        world.noise = 0.22;
+        world.limit = None;
+        world.request = Some(0.1);
+        world.play(70, &[0.011; 3]);
+        assert!(world.has_kubernetes_hints(), "{seed}");
+    }
+}

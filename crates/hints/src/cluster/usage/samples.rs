@@ -194,17 +194,24 @@ impl Samples {
     /// traffic. The idle pod may be a spare replica that does not listen.
     ///
     /// Example: 8 millicores are idle beside 15, and so are 40 beside 500. 15 are idle beside 80,
-    /// unless a third pod uses 25. 150 beside 400 are work.
+    /// unless a third pod uses 25. 150 beside 400 are work, and so are 6, 10, 14 and 17.
     pub fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
-        let most = loads.iter().copied().fold(0.0, f64::max);
-        let count_below = |idle_levels: f64, least_ratio: f64| {
-            let limit = (idle_levels * self.idle_below).clamp(most / 10.0, most / least_ratio);
-            loads.iter().filter(|load| **load < limit).count()
+        let mut sorted = loads.to_vec();
+        sorted.sort_unstable_by(f64::total_cmp);
+        let [.., second, most] = sorted[..] else {
+            return false;
         };
+        if most <= self.idle_below {
+            return false;
+        }
+        // Quiet pods that all work can differ threefold, but their loads have no gap in between.
+        let has_gap = sorted.array_windows().any(|&[lower, higher]| {
+            lower < 2.0 * self.idle_below && higher > self.idle_below.max(2.0 * lower)
+        });
         // A spare replica can use several times the idle level. But so can a quiet pod that works,
         // so that counts only if it holds for all pods but one.
-        let has_one_worker = loads.len() > 1 && count_below(4.0, 1.5) == loads.len() - 1;
-        most > self.idle_below && (count_below(2.0, 2.0) > 0 || has_one_worker)
+        let has_one_worker = second < (4.0 * self.idle_below).min(most / 1.5);
+        sorted[0] < most / 10.0 || has_gap || has_one_worker
     }
 
     /// Whether the load is CPU. Only CPU has an idle level, and only CPU can be compared with a pod's capacity.
