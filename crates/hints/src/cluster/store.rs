@@ -83,11 +83,14 @@ impl Resource {
 pub struct Cluster {
     options: ClusterOptions,
     tables: Arc<Tables>,
-    /// These hide the cached states. Only a copy from [`Self::assuming`] has any.
-    assumed: BTreeMap<Arc<str>, Arc<ServiceState>>,
-    /// The same for [`Self::assuming_namespaces`].
-    assumed_namespaces: BTreeMap<Box<str>, Arc<NamespaceRecord>>,
+    /// Each call of [`Self::assuming`] adds a layer, which hides the earlier ones and the cache.
+    /// Copies share the layers, because a report makes a copy for each Service.
+    assumed: Vec<Arc<AssumedStates>>,
+    /// The records from [`Self::assuming_namespaces`], which hide the cached ones.
+    assumed_namespaces: Arc<BTreeMap<Box<str>, Arc<NamespaceRecord>>>,
 }
+
+type AssumedStates = BTreeMap<Arc<str>, Arc<ServiceState>>;
 
 /// What the writer keeps up to date.
 #[derive(Debug, Default)]
@@ -186,7 +189,7 @@ impl Cluster {
 
     /// The current state of a Service, by `namespace/name`.
     pub fn service(&self, key: &str) -> Option<Arc<ServiceState>> {
-        if let Some(state) = self.assumed.get(key) {
+        if let Some(state) = self.assumed.iter().rev().find_map(|it| it.get(key)) {
             return Some(state.clone());
         }
         self.tables.services.pin().get(key).cloned()
@@ -200,7 +203,7 @@ impl Cluster {
         changes: impl IntoIterator<Item = (Arc<str>, Arc<ServiceState>)>,
     ) -> Self {
         let mut copy = self.with_options(self.options.clone());
-        copy.assumed.extend(changes);
+        copy.assumed.push(Arc::new(changes.into_iter().collect()));
         copy
     }
 
@@ -211,7 +214,7 @@ impl Cluster {
         changes: impl IntoIterator<Item = (Box<str>, Arc<NamespaceRecord>)>,
     ) -> Self {
         let mut copy = self.with_options(self.options.clone());
-        copy.assumed_namespaces.extend(changes);
+        Arc::make_mut(&mut copy.assumed_namespaces).extend(changes);
         copy
     }
 

@@ -24,7 +24,7 @@ pub fn is_close(known: &str, written: &str) -> bool {
     const MAX_EDITS: usize = 3;
     // The distance is at least the difference in length, which is cheaper to compute.
     known.len().abs_diff(written.len()) <= MAX_EDITS
-        && strsim::damerau_levenshtein(known, written) <= MAX_EDITS
+        && strsim::osa_distance(known, written) <= MAX_EDITS
 }
 
 /// Describes an annotation's `key` that is near a known one.
