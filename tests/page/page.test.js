@@ -796,6 +796,13 @@ test("dead pods are a problem everywhere, and show their zone but no CPU", async
   await shows(".group:last-child", ["2 pods in zone-c Not ready Serving no zone web-4 web-5"]);
 });
 
+test("pods are marked as dead even if the Service has no others", async (t) => {
+  const [web, stored] = hinted("web", [0, 0, 2], null);
+  for (const endpoint of stored.endpoints) endpoint.nodeName = "node-2";
+  await open(await serve(t, [...nodes().slice(0, 2), node("zone-c", "node-2", "Unknown"), web, stored]), "services/shop/web");
+  await shows(".group", /2 pods in zone-c Dead/);
+});
+
 test("tabs list the Services that are skipped, and those that are switched off", async (t) => {
   const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "shop", annotations: { "zonewise.dev/heuristic": "Overlap" } } };
   const off = annotate(service("off", [2, 2, 2]), "mode", "Off");

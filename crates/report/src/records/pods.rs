@@ -12,6 +12,7 @@ use zonewise_hints::decide::input::traffic::label;
 use zonewise_hints::planner::kube_proxy::TrafficMode;
 use zonewise_load::PodReadings;
 
+use super::trouble::{has_lost_all_pods, is_on_lost_node};
 use crate::input::survey::Survey;
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::ServiceFigures;
@@ -71,8 +72,7 @@ fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
     for (address, (endpoint, role)) in roles(run) {
         let reading = endpoint.pod.and_then(|pod| readings.get(&pod));
         // metrics-server keeps serving the last sample of a node that has stopped reporting.
-        let is_lost = |node| !capacity.frozen && capacity.facts.dead.contains(&node);
-        let current = if endpoint.node.is_some_and(is_lost) {
+        let current = if is_on_lost_node(run, endpoint) {
             None
         } else {
             reading
@@ -112,6 +112,7 @@ fn roles<'a>(run: &'a DryRun<'_>) -> BTreeMap<String, (&'a EndpointRecord, Role)
     let number = |zone| figures.capacity.zone_number(zone).map(usize::from);
     let slices: Vec<&SliceRecord> = run.before.iter().map(|slice| &**slice).collect();
     let dead_pods = DeadPods::among(run.snapshot, &slices);
+    let are_all_dead = has_lost_all_pods(run);
     let mut roles = BTreeMap::new();
     for slice in &run.before {
         let (following, ignoring) = zones_by_mode(slice, &figures);
@@ -128,7 +129,8 @@ fn roles<'a>(run: &'a DryRun<'_>) -> BTreeMap<String, (&'a EndpointRecord, Role)
             }
 
             role.is_unready = false;
-            role.is_dead = dead_pods.as_ref().is_some_and(|it| it.contains(endpoint));
+            role.is_dead =
+                are_all_dead || dead_pods.as_ref().is_some_and(|it| it.contains(endpoint));
             role.serves.extend(&ignoring);
             let hinted = endpoint.hints.zones().iter().copied().filter_map(number);
             for zone in hinted.filter(|zone| following.contains(zone)) {

@@ -1,5 +1,6 @@
 //! Whether a Service has a problem. Its row, the counts and its verdict all take that from here.
 
+use zonewise_hints::cluster::records::slice::EndpointRecord;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Utilization};
 use zonewise_load::has_headroom;
 
@@ -56,14 +57,22 @@ pub(super) fn has_overload(pods: Option<Utilization>, measured: Option<&Measured
     has_full_pod || pods.pressure.is_some() || (is_above_threshold && !has_headroom(pods))
 }
 
-/// The planner treats no pod as dead if all are, but that is the worst case for the Service.
 pub(super) fn dead_pods(run: &DryRun<'_>, after: &ServiceFigures) -> usize {
-    let capacity = run.snapshot.capacity();
-    let is_lost = |node| !capacity.frozen && capacity.facts.dead.contains(&node);
-    let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
-    let mut ready = endpoints.filter(|it| it.is_ready());
-    if ready.all(|it| it.node.is_some_and(is_lost)) {
+    if has_lost_all_pods(run) {
         return after.ready;
     }
     after.dead_pods()
+}
+
+/// The planner treats no pod as dead if all are, but that is the worst case for the Service.
+pub(super) fn has_lost_all_pods(run: &DryRun<'_>) -> bool {
+    let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
+    let mut ready = endpoints.filter(|it| it.is_ready());
+    ready.all(|it| is_on_lost_node(run, it))
+}
+
+pub(super) fn is_on_lost_node(run: &DryRun<'_>, endpoint: &EndpointRecord) -> bool {
+    let capacity = run.snapshot.capacity();
+    let dead = &capacity.facts.dead;
+    !capacity.frozen && endpoint.node.is_some_and(|node| dead.contains(&node))
 }
