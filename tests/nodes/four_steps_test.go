@@ -18,8 +18,8 @@ const (
 	warmUpTime = 15 * time.Second
 	// steadyTime is how long a phase without a change lasts.
 	steadyTime = 3 * startWindow
-	// longestStart keeps the test under 25 minutes. The README names 7 to 30 windows. A longer start is measured as it is then.
-	longestStart = 48 * startWindow
+	// longestStart is what the manual allows pods whose CPU is noisy.
+	longestStart = 120 * startWindow
 	// reportTolerance is how far the reported share of the traffic in zone may be from the counted one.
 	reportTolerance = 0.05
 )
@@ -129,13 +129,13 @@ func followTheFourSteps(t *testing.T) {
 	show(t, terminal, commands[len(commands)-1])
 }
 
-// watchTheStarts logs each step of the safe starts, until all have ended or their time is over.
+// watchTheStarts logs each step of the safe starts, until that of route has ended. The other tiers are idle, or their
+// clients keep every connection, so their starts may last.
 func watchTheStarts(t *testing.T) {
 	began := time.Now()
 	tunings := map[string]string{}
 	for time.Since(began) < longestStart {
 		time.Sleep(startWindow)
-		haveEnded := true
 		for _, tier := range tiers {
 			tuning := storedTuning(t, tier.name)
 			if tuning != tunings[tier.name] {
@@ -143,16 +143,13 @@ func watchTheStarts(t *testing.T) {
 					time.Since(began).Round(time.Second), tier.name, kube.Hints(endpointsOf(t, tier.name)), tuning)
 			}
 			tunings[tier.name] = tuning
-			// A skipped Service has no tuning, and can still join.
-			if tuning == "" || strings.Contains(tuning, "cause=start") {
-				haveEnded = false
-			}
 		}
-		if haveEnded {
+		// A skipped Service has no tuning, and can still join.
+		if tuning := tunings["route"]; tuning != "" && !strings.Contains(tuning, "cause=start") {
 			return
 		}
 	}
-	t.Logf("not all starts have ended within %s", longestStart)
+	t.Errorf("the start of route has not ended within %s", longestStart)
 }
 
 // shopReport has the keys of recommend's JSON that say what is reached.
