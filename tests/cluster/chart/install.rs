@@ -84,15 +84,15 @@ async fn run_lifecycle() {
     let zonewise = Account::read(&env, "zonewise").await;
     // This cluster has no metrics API, so no pod has a sample and none is read.
     let mut unused = vec!["/pods/*: get", "metrics.k8s.io/pods/*: list"];
-    // No Service inherits Overlap, so the leader reads neither the data plane nor the routes.
+    // It has neither Cilium nor Calico, and Ingresses are its only kind of route.
     unused.extend([
         "/configmaps/cilium-config: get",
-        "apps/daemonsets/*: list",
         "cilium.io/ciliumnodeconfigs/*: list",
         "crd.projectcalico.org/felixconfigurations/*: get",
     ]);
     let routes = ROUTES.map(|(_, group, plural)| format!("{group}/{plural}/*: list"));
-    unused.extend(routes.iter().map(String::as_str));
+    let absent = routes.iter().filter(|it| !it.contains("/ingresses/"));
+    unused.extend(absent.map(String::as_str));
     unused.sort_unstable();
     permissions::are_used_and_suffice(&env, &zonewise, &[], &unused);
     let (refusals, unused) = (&helm_test::FORBIDDEN, &helm_test::UNUSED);

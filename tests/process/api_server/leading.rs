@@ -30,7 +30,9 @@ pub struct Calls {
     pub pod_delay: Duration,
     /// The answer to a list of the DaemonSets.
     pub daemon_sets: Option<Fault>,
-    /// How often the Ingresses were listed. The cluster has none.
+    /// The answer to a list of the Ingresses. Without it, the cluster has none.
+    pub ingresses: Option<Fault>,
+    /// How often the Ingresses were listed.
     pub ingress_lists: usize,
     pub events: Vec<Value>,
     /// How many of the next patches fail.
@@ -102,7 +104,8 @@ impl LeaderApi {
             }
             ["networking.k8s.io", "v1", "ingresses"] => {
                 self.calls().ingress_lists += 1;
-                return None;
+                let fault = self.calls().ingresses.clone()?;
+                return Some(fault.apply(|| refusal(404, "NotFound")).boxed());
             }
             ["coordination.k8s.io", ..] => self.lease.answer(request.method(), request.body()),
             ["events.k8s.io", ..] => {

@@ -10,6 +10,7 @@ use super::{add, cluster, list, more_lists, more_windows, start, until};
 use crate::api_server::Fault;
 use crate::api_server::leading::LeaderApi;
 use crate::api_server::watches::Resource;
+use crate::binary::Serve;
 use crate::builders::Build as _;
 use crate::wait::rises_by;
 
@@ -156,4 +157,40 @@ async fn a_refused_read_of_the_data_plane_lifts_no_skip() {
 
     api.calls().daemon_sets = Some(list(&[]));
     until("a place", || has_place(&api, "shop/web"), true).await;
+}
+
+/// Starts a leader with one Service that has opted in by itself, and has a saving.
+async fn start_saving(api: &LeaderApi) -> Serve {
+    add(api, "shop/web", "PreferZone", "load");
+    set_limit(api, "1");
+    api.set_metrics(usage);
+    let serve = start(api, &[]).await;
+    until("a saving", || has_saving(&serve), true).await;
+    serve
+}
+
+fn has_saving(serve: &Serve) -> bool {
+    let shares = serve.metrics().values("zonewise_service_saved_ratio", &[]);
+    shares.iter().any(|it| *it > 0.0)
+}
+
+#[tokio::test]
+async fn an_opt_in_of_its_own_saves_nothing_behind_an_ingress() {
+    let api = cluster();
+    let serve = start_saving(&api).await;
+    api.calls().ingresses = Some(list(&[json!({
+        "metadata": {"name": "web", "namespace": "shop"},
+        "spec": {"defaultBackend": {"service": {"name": "web"}}},
+    })]));
+    until("no saving", || has_saving(&serve), false).await;
+}
+
+#[tokio::test]
+async fn an_opt_in_of_its_own_saves_nothing_beside_a_sidecar() {
+    let api = cluster();
+    let serve = start_saving(&api).await;
+    let pod = json!({"spec": {"containers": [{"name": "app"}, {"name": "istio-proxy"}]}});
+    api.calls().pod = Some(Fault::Answer(200, pod.to_string()));
+    super::busy::report(&api, super::EVEN, "meshed");
+    until("no saving", || has_saving(&serve), false).await;
 }

@@ -368,23 +368,6 @@ fn more_pods_are_no_remedy_for_one_full_pod_among_idle_ones() {
 }
 
 #[test]
-fn hints_that_the_traffic_bypasses_have_no_past_saving() {
-    let figures = [(SHARE, "shop/web", CROSSING), (SHARE, "bank/web", CROSSING)];
-    let Some(prometheus) = start(&scraped("one", [1, 0], &figures)) else {
-        return;
-    };
-    let ingress = json!({
-        "apiVersion": "networking.k8s.io/v1",
-        "kind": "Ingress",
-        "metadata": {"name": "web", "namespace": "bank"},
-        "spec": {"defaultBackend": {"service": {"name": "web"}}},
-    });
-    let files = cluster(&[ingress], &[saving("shop/web"), saving("bank/web")]);
-    let savings = recommend(&files, &asking(&prometheus))["savings"].take();
-    assert_figures(&savings, "/past/inZone", &[("shop", CROSSING)]);
-}
-
-#[test]
 fn a_service_that_needs_two_remedies_counts_under_neither() {
     let mut ignoring = on_cilium();
     ignoring[1]["data"]["enable-service-topology"] = "false".into();

@@ -14,7 +14,7 @@ use crate::cluster::usage::pod_signs::PodSign;
 use crate::cluster::usage::samples::Samples;
 use crate::cluster::usage::sampling::Sampling;
 
-/// What a leader has read beside its cache. It reads only while a Service can be skipped.
+/// What a leader has read beside its cache. It reads only while a Service has opted in.
 #[derive(Debug, Default)]
 pub struct Sightings {
     pub proxied: ProxiedServices,

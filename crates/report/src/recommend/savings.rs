@@ -7,7 +7,7 @@
 //! in zone, which is a mean of 30 %. If all of its bytes would cost $73 a month, they cost $2.40 a
 //! day, and the sum is 5 × 60 % × $2.40 = $7.20.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -21,7 +21,6 @@ use crate::input::filter::Filter;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
 use crate::lists::weights::sizes;
-use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 
 /// What Prometheus has stored of the leaders' metrics.
@@ -102,7 +101,6 @@ struct Entry {
     name: Arc<str>,
     credit: Credit,
     prospect: Option<Prospect>,
-    has_unfollowed_hints: bool,
 }
 
 impl SavingReport {
@@ -117,7 +115,6 @@ impl SavingReport {
             Some(Entry {
                 name: row.key().into(),
                 credit: *credit,
-                has_unfollowed_hints: has_unfollowed_hints(row),
                 prospect: work::after_loop(survey, row),
             })
         });
@@ -136,7 +133,6 @@ impl SavingReport {
         let entries = choices.iter().map(|choice| Entry {
             name: choice.service.clone(),
             credit: choice.credit,
-            has_unfollowed_hints: has_unfollowed_hints(&choice.row),
             prospect: work::after_plan(survey, choice),
         });
         Self::new(survey, sizes, entries, history, filter)
@@ -166,19 +162,13 @@ impl SavingReport {
             report.total.add(&gains);
         };
 
-        // A leader knows the routes and the data plane only while a Service inherits Overlap, so
-        // its metrics can have a saving that the traffic has never followed.
-        let mut unfollowed = BTreeSet::new();
         for entry in entries {
             add(&entry.name, entry.gains(survey, sizes.share(&entry.name)));
-            if entry.has_unfollowed_hints {
-                unfollowed.insert(entry.name);
-            }
         }
         // A deleted Service has no share any more, but its dollars still count.
         if let Some(history) = history {
             for (name, past) in &history.services {
-                if !filter.selects(survey.cluster, name) || unfollowed.contains(&**name) {
+                if !filter.selects(survey.cluster, name) {
                     continue;
                 }
                 let mut dollars = past.monthly_dollars;
@@ -205,10 +195,6 @@ impl SavingReport {
         }
         report
     }
-}
-
-fn has_unfollowed_hints(row: &ServiceRow) -> bool {
-    row.category == Category::Hinted && row.may_ignore_hints()
 }
 
 /// The dollars a month if all bytes of the Service crossed zones. `None` if they are free.

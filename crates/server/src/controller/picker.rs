@@ -3,6 +3,9 @@
 //! `Picks` in `zonewise-hints` has the rules. This module decides when to apply them, reads what
 //! they need, and hands the result to the drift controller. It writes only to give or take a place,
 //! so a Service that never gets one costs no write.
+//!
+//! It also reads while Services have only opt-ins of their own, because reports must count no
+//! saving for traffic that bypasses their hints.
 
 mod clocks;
 mod reading;
@@ -64,6 +67,7 @@ struct Term {
     reads: Reads,
     clocks: Clocks,
     log: ChangeLog,
+    picked_at: Option<Instant>,
 }
 
 impl Picker {
@@ -84,20 +88,12 @@ impl Picker {
     async fn run_term(&self) {
         let mut term = Term::default();
         let mut known = BTreeSet::new();
-        let mut picked_at: Option<Instant> = None;
+        let mut looked_at: Option<Instant> = None;
         // `None` if no Service has come since the last picks.
         let mut batch_ticks = None;
         loop {
             sleep(TICK.min(self.window)).await;
-            let present = self.present_picks();
-            if present.is_empty() {
-                term = Term::default();
-                known.clear();
-                self.forget();
-                continue;
-            }
-
-            let waiting = self.waiting(&present);
+            let waiting = self.waiting();
             let has_news = !waiting.is_subset(&known);
             known = waiting;
             if has_news {
@@ -107,62 +103,76 @@ impl Picker {
                     continue;
                 }
             }
-            let pause = match batch_ticks {
-                Some(_) => self.window / PICKS_IN_WINDOW,
-                None => self.window,
+            let (last, pause) = match batch_ticks {
+                Some(_) => (term.picked_at, self.window / PICKS_IN_WINDOW),
+                None => (looked_at, self.window),
             };
-            if picked_at.is_none_or(|at| at.elapsed() >= pause) {
-                batch_ticks = None;
-                picked_at = Some(Instant::now());
-                let names = present.into_iter().map(|(name, _)| name).collect();
-                self.pick(&mut term, names, &known).await;
+            if last.is_some_and(|at| at.elapsed() < pause) {
+                continue;
             }
+            batch_ticks = None;
+            looked_at = Some(Instant::now());
+            self.pick(&mut term, &known).await;
         }
     }
 
     /// Ends what the status API says about the picks.
     fn forget(&self) {
-        if self.state.picking.load().summary.is_some() {
-            self.state.set_picking(&self.cluster, Picking::default());
-        }
+        self.state.set_picking(&self.cluster, Picking::default());
     }
 
-    /// The Services that this replica picks among, sorted by name. A follower has none.
-    fn present_picks(&self) -> Vec<(Arc<str>, Pick)> {
-        if !self.leadership.is_leader() || !Picks::may_exist(&self.cluster, &self.decisions) {
-            return Vec::new();
+    /// The policies of all Services that are not switched off, sorted by name. A follower has none.
+    fn policies(&self) -> impl Iterator<Item = (Arc<str>, Policy)> {
+        let mut names = Vec::new();
+        if self.leadership.is_leader() {
+            names = self.cluster.service_names();
         }
-        let mut present = Vec::new();
-        for name in self.cluster.service_names() {
+        let all = names.into_iter().map(|name| {
             let snapshot = Snapshot::take(&self.cluster, Some(&name));
             let policy = Policy::of(&snapshot, &name, &self.decisions);
-            if let Some(pick) = policy.pick
-                && policy.mode != Mode::Off
-            {
-                present.push((name, pick));
-            }
-        }
-        present
+            (name, policy)
+        });
+        all.filter(|(_, policy)| policy.mode != Mode::Off)
     }
 
-    /// Those that only the leader keeps from a place, and that have enough pods to gain.
-    fn waiting(&self, present: &[(Arc<str>, Pick)]) -> BTreeSet<Arc<str>> {
+    /// The Services that only the leader keeps from a place, and that have enough pods to gain.
+    fn waiting(&self) -> BTreeSet<Arc<str>> {
         let mut waiting = BTreeSet::new();
-        for (name, pick) in present {
-            if *pick == Pick::Skipped(Skip::Waiting)
-                && let Some(state) = self.cluster.service(name)
+        if !Picks::may_exist(&self.cluster, &self.decisions) {
+            return waiting;
+        }
+        for (name, policy) in self.policies() {
+            if policy.pick == Some(Pick::Skipped(Skip::Waiting))
+                && let Some(state) = self.cluster.service(&name)
                 && state.ready_endpoints() > 1
             {
-                waiting.insert(name.clone());
+                waiting.insert(name);
             }
         }
         waiting
     }
 
-    async fn pick(&self, term: &mut Term, names: Vec<Arc<str>>, waiting: &BTreeSet<Arc<str>>) {
-        const SUBJECT: &str = "picking the Services of an inherited Overlap";
+    async fn pick(&self, term: &mut Term, waiting: &BTreeSet<Arc<str>>) {
+        const SUBJECT: &str = "reading the routes, the data plane and the pods";
+        let mut names = Vec::new();
+        let mut opted_in = Vec::new();
+        for (name, policy) in self.policies() {
+            if policy.pick.is_some() {
+                names.push(name);
+            } else if policy.source.is_some() && policy.cover.is_none() {
+                opted_in.push(name);
+            }
+        }
+        if names.is_empty() && opted_in.is_empty() {
+            if std::mem::take(term).picked_at.is_some() {
+                self.forget();
+            }
+            return;
+        }
+
+        term.picked_at = Some(Instant::now());
         let mut summary = PickingSummary::default();
-        let read = self.read(&mut term.reads, &names, waiting, &mut summary);
+        let read = self.read(&mut term.reads, &names, &opted_in, waiting, &mut summary);
         let mut picking = match read.await {
             Some(picking) => self.apply(picking, term),
             None => Picking::clone(&self.state.picking.load()),
@@ -170,7 +180,11 @@ impl Picker {
 
         let problem = summary.problem.as_ref().map(|it| format!("fails: {it}"));
         term.log.report(SUBJECT, problem);
-        picking.summary = Some(summary);
+        picking.summary = if names.is_empty() {
+            None
+        } else {
+            Some(summary)
+        };
         self.state.set_picking(&self.cluster, picking);
     }
 

@@ -52,10 +52,12 @@ struct Seen {
 
 impl Picker {
     /// Reads all that the picks among the sorted `names` need. `None` if no pick may change.
+    /// The load loop has read the pods of the other Services that have `opted_in`.
     pub(super) async fn read(
         &self,
         reads: &mut Reads,
         names: &[Arc<str>],
+        opted_in: &[Arc<str>],
         waiting: &BTreeSet<Arc<str>>,
         summary: &mut PickingSummary,
     ) -> Option<Picking> {
@@ -88,8 +90,15 @@ impl Picker {
         let earlier = self.state.picking.load_full();
         let kinds = &routes.refused_kinds;
         routes.proxied.keep(&earlier.sightings.proxied, kinds);
+
+        let mut pods = reads.by_service.clone();
+        for name in opted_in {
+            if let Some(signs) = self.state.loads.signs(name) {
+                pods.insert(name.clone(), SeenPods { cores: None, signs });
+            }
+        }
         Some(Picking {
-            sightings: Arc::new(Sightings::new(routes.proxied, reads.by_service.clone())),
+            sightings: Arc::new(Sightings::new(routes.proxied, pods)),
             lacks_routes,
             data_plane,
             platform,
