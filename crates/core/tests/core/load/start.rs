@@ -184,6 +184,7 @@ fn a_start_takes_no_step_while_only_an_elected_pod_works() {
         ("a c", vec![15.0, 8.0]),
         ("a b c", vec![150.0, 10.0, 10.0]),
         ("a a b c", vec![20.0, 22.0, 8.0, 8.0]),
+        ("a a b c", vec![60.0, 9.0, 17.0, 22.0]),
     ] {
         let mut world = starting(pods);
         for minute in 1..=30 {

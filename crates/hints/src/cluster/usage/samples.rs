@@ -205,9 +205,8 @@ impl Samples {
             return false;
         }
         // Quiet pods that all work can differ threefold, but their loads have no gap in between.
-        let has_gap = sorted.array_windows().any(|&[lower, higher]| {
-            lower < 2.0 * self.idle_below && higher > self.idle_below.max(2.0 * lower)
-        });
+        let is_gap = |&[lower, higher]: &[f64; 2]| higher > self.idle_below.max(2.0 * lower);
+        let has_gap = sorted[0] < 2.0 * self.idle_below && sorted.array_windows().any(is_gap);
         // A spare replica can use several times the idle level. But so can a quiet pod that works,
         // so that counts only if it holds for all pods but one.
         let has_one_worker = second < (4.0 * self.idle_below).min(most / 1.5);
