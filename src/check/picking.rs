@@ -1,4 +1,4 @@
-//! Checks that the leader can tell which Services an inherited Overlap suits.
+//! Checks that the leader can tell which Services hints suit.
 
 use zonewise_client::docs::doc_url;
 use zonewise_client::finding::{Finding, warning};
@@ -11,18 +11,18 @@ pub(super) fn add_to(mut finding: Finding, picking: &PickingSummary) -> Finding 
         finding = finding.and(warning(
             format!(
                 "the leader may not read {refused}, so an inherited Overlap can hint Services that \
-                 it should skip"
+                 it should skip, and a saving can be too high"
             ),
             concat!(
-                "grant the missing rules, or opt in single Services instead: ",
+                "grant the missing rules: ",
                 doc_url!("security.md#permissions")
             ),
         ));
     }
     if let Some(problem) = &picking.problem {
         finding = finding.and(warning(
-            format!("new Services wait for their hints, because {problem}"),
-            "mend that; the leader tries again in each window",
+            format!("new Services wait for an inherited Overlap, and savings can be missing, because {problem}"),
+            "mend that; the leader keeps trying",
         ));
     }
     finding

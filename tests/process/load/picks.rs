@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::busy::set_limit;
-use super::{add, cluster, list, more_lists, more_windows, start, until};
+use super::{add, cluster, list, more_lists, more_windows, start, status, until};
 use crate::api_server::Fault;
 use crate::api_server::leading::LeaderApi;
 use crate::api_server::watches::Resource;
@@ -161,10 +161,9 @@ async fn a_refused_read_of_the_data_plane_lifts_no_skip() {
 
 /// Starts a leader with one Service that has opted in by itself, and has a saving.
 async fn start_saving(api: &LeaderApi) -> Serve {
-    add(api, "shop/web", "PreferZone", "load");
-    set_limit(api, "1");
+    add(api, "shop/web", "PreferZone", "capacity");
     api.set_metrics(usage);
-    let serve = start(api, &[]).await;
+    let serve = start(api, &[("--measure-load", "true")]).await;
     until("a saving", || has_saving(&serve), true).await;
     serve
 }
@@ -189,8 +188,20 @@ async fn an_opt_in_of_its_own_saves_nothing_behind_an_ingress() {
 async fn an_opt_in_of_its_own_saves_nothing_beside_a_sidecar() {
     let api = cluster();
     let serve = start_saving(&api).await;
-    let pod = json!({"spec": {"containers": [{"name": "app"}, {"name": "istio-proxy"}]}});
-    api.calls().pod = Some(Fault::Answer(200, pod.to_string()));
-    super::busy::report(&api, super::EVEN, "meshed");
+    api.set_metrics(|it| usage_of(it, [("web", &["app", "istio-proxy"][..])]));
     until("no saving", || has_saving(&serve), false).await;
+}
+
+#[tokio::test]
+async fn a_leader_exports_no_saving_before_it_has_read_the_routes() {
+    let api = cluster();
+    add(&api, "shop/web", "PreferZone", "capacity");
+    api.calls().ingresses = Some(Fault::status(500, "InternalError"));
+    let serve = start(&api, &[]).await;
+    let has_problem = || status(&serve, "summary", "/picking/problem").is_string();
+    until("a problem", has_problem, true).await;
+    assert!(!has_saving(&serve));
+
+    api.calls().ingresses = None;
+    until("a saving", || has_saving(&serve), true).await;
 }

@@ -53,12 +53,12 @@ pub struct ReplicaSummary {
     pub load: Option<LoadSummary>,
     /// `None` without a source of bytes.
     pub traffic: Option<TrafficSummary>,
-    /// Absent unless this replica leads, and a Service inherits Overlap.
+    /// Absent unless this replica leads, and a Service has opted in or inherits Overlap.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub picking: Option<PickingSummary>,
 }
 
-/// What keeps the leader from knowing which Services an inherited Overlap suits.
+/// What keeps the leader from knowing which Services hints suit.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PickingSummary {
     /// What it may not read, and takes for empty.

@@ -105,6 +105,7 @@ impl ControllerConfig {
             state: status.controller.clone(),
             client: client.clone(),
             metrics: metrics.with_window(self.load.window).with_signs(),
+            measures_all_cpu: self.load.measure_all && self.load.is_optional,
             traffic: Box::new(move || with_traffic.traffic_table()),
         };
         measure_load(self.load_source, self.load, picker, &drift, registry, tasks);

@@ -39,7 +39,6 @@ use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::webhook_configuration::scope::Scope;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
-use zonewise_hints::picks::SeenPods;
 use zonewise_hints::settings::{Mode, Settings};
 use zonewise_load::{Hold, Tracker, ZoneWatch};
 use zonewise_report::service_cores;
@@ -319,9 +318,6 @@ impl LoadLoop {
         let resources = self
             .add_resources(namespace, wanted, &mut samples, term)
             .await;
-        if has_source && error.is_none() && resources.is_ok() {
-            self.note_signs(wanted, &samples);
-        }
 
         let observe = |history: &mut NamespaceHistory, read: &NamespaceRead<'_>| {
             let windows = history.observe(wanted, read);
@@ -348,15 +344,6 @@ impl LoadLoop {
                 sample_length: samples.usual_length(),
             };
             self.loads.set_source_report(namespace.clone(), report);
-        }
-    }
-
-    /// Saves the picker a second read of the pods of a Service with an opt-in of its own.
-    fn note_signs(&self, services: &[Arc<str>], samples: &Samples) {
-        for name in services {
-            let state = self.cluster.service(name).unwrap_or_default();
-            self.loads
-                .set_signs(name, SeenPods::of(&state, samples).signs);
         }
     }
 

@@ -32,7 +32,7 @@ use zonewise_load::LONG_WAIT_WINDOWS;
 use zonewise_report::TrafficTable;
 
 use self::clocks::Clocks;
-use self::reading::Reads;
+use self::reading::{REFRESH_WINDOWS, Reads, Subjects};
 use super::lease::Leadership;
 use super::load::proposals::{Proposal, Proposals};
 use super::state::{ControllerState, Picking};
@@ -57,6 +57,9 @@ pub(crate) struct Picker {
     pub state: Arc<ControllerState>,
     pub client: Client,
     pub metrics: MetricsApi,
+    /// Whether the load loop reads the metrics API for every opt-in. If not, the installation may
+    /// lack that API or its permission on purpose.
+    pub measures_all_cpu: bool,
     /// The newest measured bytes.
     pub traffic: Box<dyn Fn() -> Option<Arc<TrafficTable>> + Send + Sync>,
 }
@@ -67,6 +70,8 @@ struct Term {
     reads: Reads,
     clocks: Clocks,
     log: ChangeLog,
+    read_at: Option<Instant>,
+    /// `None` unless a Service inherited Overlap at the last read.
     picked_at: Option<Instant>,
 }
 
@@ -80,7 +85,7 @@ impl Picker {
                 () = leadership.changed() => {}
                 () = self.run_term() => {}
             }
-            self.forget();
+            self.state.set_picking(&self.cluster, Picking::default());
         }
     }
 
@@ -93,6 +98,9 @@ impl Picker {
         let mut batch_ticks = None;
         loop {
             sleep(TICK.min(self.window)).await;
+            if !self.leadership.is_leader() {
+                continue;
+            }
             let waiting = self.waiting();
             let has_news = !waiting.is_subset(&known);
             known = waiting;
@@ -112,22 +120,13 @@ impl Picker {
             }
             batch_ticks = None;
             looked_at = Some(Instant::now());
-            self.pick(&mut term, &known).await;
+            self.refresh(&mut term, &known).await;
         }
     }
 
-    /// Ends what the status API says about the picks.
-    fn forget(&self) {
-        self.state.set_picking(&self.cluster, Picking::default());
-    }
-
-    /// The policies of all Services that are not switched off, sorted by name. A follower has none.
+    /// The policies of all Services that are not switched off, sorted by name.
     fn policies(&self) -> impl Iterator<Item = (Arc<str>, Policy)> {
-        let mut names = Vec::new();
-        if self.leadership.is_leader() {
-            names = self.cluster.service_names();
-        }
-        let all = names.into_iter().map(|name| {
+        let all = self.cluster.service_names().into_iter().map(|name| {
             let snapshot = Snapshot::take(&self.cluster, Some(&name));
             let policy = Policy::of(&snapshot, &name, &self.decisions);
             (name, policy)
@@ -152,27 +151,47 @@ impl Picker {
         waiting
     }
 
-    async fn pick(&self, term: &mut Term, waiting: &BTreeSet<Arc<str>>) {
-        const SUBJECT: &str = "reading the routes, the data plane and the pods";
-        let mut names = Vec::new();
-        let mut opted_in = Vec::new();
+    /// The Services that have opted in or inherit Overlap.
+    fn subjects(&self) -> Subjects {
+        let mut subjects = Subjects::default();
         for (name, policy) in self.policies() {
+            let has_opt_in = policy.source.is_some() && policy.cover.is_none();
             if policy.pick.is_some() {
-                names.push(name);
-            } else if policy.source.is_some() && policy.cover.is_none() {
-                opted_in.push(name);
+                subjects.inheriting.insert(name.clone());
+            }
+            subjects.has_any |= policy.pick.is_some() || has_opt_in;
+            if policy.pick.is_some() || (has_opt_in && self.measures_all_cpu) {
+                subjects.with_pods.push(name);
             }
         }
-        if names.is_empty() && opted_in.is_empty() {
-            if std::mem::take(term).picked_at.is_some() {
-                self.forget();
-            }
+        subjects
+    }
+
+    /// Reads, picks, and shows the result to the status API.
+    async fn refresh(&self, term: &mut Term, waiting: &BTreeSet<Arc<str>>) {
+        const SUBJECT: &str = "reading the routes, the data plane and the pods";
+        let subjects = self.subjects();
+        if !subjects.has_any {
+            *term = Term::default();
+            let picking = Picking {
+                has_read: true,
+                ..Picking::default()
+            };
+            self.state.set_picking(&self.cluster, picking);
             return;
         }
 
-        term.picked_at = Some(Instant::now());
+        // Reports alone need no read in each window.
+        let is_recent = |at: Instant| at.elapsed() < self.window * REFRESH_WINDOWS;
+        if !subjects.inheriting.is_empty() {
+            term.picked_at = Some(Instant::now());
+        } else if term.picked_at.take().is_none() && term.read_at.is_some_and(is_recent) {
+            return;
+        }
+        term.read_at = Some(Instant::now());
+
         let mut summary = PickingSummary::default();
-        let read = self.read(&mut term.reads, &names, &opted_in, waiting, &mut summary);
+        let read = self.read(&mut term.reads, &subjects, waiting, &mut summary);
         let mut picking = match read.await {
             Some(picking) => self.apply(picking, term),
             None => Picking::clone(&self.state.picking.load()),
@@ -180,11 +199,7 @@ impl Picker {
 
         let problem = summary.problem.as_ref().map(|it| format!("fails: {it}"));
         term.log.report(SUBJECT, problem);
-        picking.summary = if names.is_empty() {
-            None
-        } else {
-            Some(summary)
-        };
+        picking.summary = Some(summary);
         self.state.set_picking(&self.cluster, picking);
     }
 

@@ -31,10 +31,12 @@ pub(crate) struct ControllerState {
     pub changed: Arc<Notify>,
 }
 
-/// What a leader knows while it picks the Services of an inherited Overlap. The default knows nothing.
+/// What a leader has read beside its cache, and its picks. The default knows nothing.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Picking {
     pub sightings: Arc<Sightings>,
+    /// Whether the leader has looked for all traffic that may bypass its hints.
+    pub has_read: bool,
     /// Whether a list of routes was refused.
     pub lacks_routes: bool,
     pub data_plane: DataPlane,

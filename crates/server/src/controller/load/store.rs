@@ -11,7 +11,6 @@ use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::cluster::usage::utilization::Pressure;
 use zonewise_load::{
     FailingZone, FullPod, Health, Hold, MARGIN, NetInstallation, PodReadings, ReplicaFacts,
@@ -41,8 +40,6 @@ pub(super) struct Loads {
     pub timelines: BTreeMap<Arc<str>, Box<Timeline>>,
     /// The newest reading of each pod, by Service.
     pods: BTreeMap<Arc<str>, Arc<PodReadings>>,
-    /// What the pods of each Service last showed, if they show anything.
-    signs: BTreeMap<Arc<str>, Vec<PodSign>>,
     /// By namespace. Unlike the loads, they cover all Services.
     pub cores: BTreeMap<Arc<str>, ServiceCores>,
     /// How many helps this process has stored, in all its terms.
@@ -193,19 +190,6 @@ impl LoadStore {
                 .insert(service.clone(), Arc::new(readings));
         }
         self.mark_outdated(service);
-    }
-
-    pub(crate) fn signs(&self, service: &str) -> Option<Vec<PodSign>> {
-        self.loads().signs.get(service).cloned()
-    }
-
-    /// Reports learn of the `signs` from the picker.
-    pub(super) fn set_signs(&self, service: &Arc<str>, signs: Vec<PodSign>) {
-        if signs.is_empty() {
-            self.loads().signs.remove(service);
-        } else {
-            self.loads().signs.insert(service.clone(), signs);
-        }
     }
 
     /// The CPU that stands for the traffic of a Service.
@@ -480,7 +464,6 @@ impl LoadStore {
         loads.outdated.extend(gone.map(|(name, _)| name));
         loads.outdated_advice.retain(|name| keep(name));
         loads.pods.retain(|name, _| keep(name));
-        loads.signs.retain(|name, _| keep(name));
 
         let left: BTreeSet<&str> = loads.services.keys().map(|name| split(name).0).collect();
         loads.namespaces.retain(|name, _| left.contains(&**name));

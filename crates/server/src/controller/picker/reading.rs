@@ -25,7 +25,17 @@ use super::Picker;
 use crate::controller::state::Picking;
 
 /// The pods of a namespace are read again after so many windows.
-const REFRESH_WINDOWS: u32 = 5;
+pub(super) const REFRESH_WINDOWS: u32 = 5;
+
+/// The Services that the leader reads for.
+#[derive(Default)]
+pub(super) struct Subjects {
+    pub has_any: bool,
+    /// Those whose pods it reads, sorted.
+    pub with_pods: Vec<Arc<str>>,
+    /// Those that inherit Overlap. The others need only their PodMetrics, which show a sidecar.
+    pub inheriting: BTreeSet<Arc<str>>,
+}
 
 /// What the reads of this term have shown.
 #[derive(Default)]
@@ -51,18 +61,16 @@ struct Seen {
 }
 
 impl Picker {
-    /// Reads all that the picks among the sorted `names` need. `None` if no pick may change.
-    /// The load loop has read the pods of the other Services that have `opted_in`.
+    /// Reads all that the picks and the reports need. `None` if no pick may change.
     pub(super) async fn read(
         &self,
         reads: &mut Reads,
-        names: &[Arc<str>],
-        opted_in: &[Arc<str>],
+        subjects: &Subjects,
         waiting: &BTreeSet<Arc<str>>,
         summary: &mut PickingSummary,
     ) -> Option<Picking> {
         // The pods can take long, so the routes come last, and are fresh.
-        self.read_pods(reads, names, waiting, summary).await;
+        self.read_pods(reads, subjects, waiting, summary).await;
 
         // kube-proxy counts as current unless its image says otherwise, because a list of the nodes
         // in each window would cost too much.
@@ -90,15 +98,9 @@ impl Picker {
         let earlier = self.state.picking.load_full();
         let kinds = &routes.refused_kinds;
         routes.proxied.keep(&earlier.sightings.proxied, kinds);
-
-        let mut pods = reads.by_service.clone();
-        for name in opted_in {
-            if let Some(signs) = self.state.loads.signs(name) {
-                pods.insert(name.clone(), SeenPods { cores: None, signs });
-            }
-        }
         Some(Picking {
-            sightings: Arc::new(Sightings::new(routes.proxied, pods)),
+            sightings: Arc::new(Sightings::new(routes.proxied, reads.by_service.clone())),
+            has_read: reads.is_complete,
             lacks_routes,
             data_plane,
             platform,
@@ -109,10 +111,11 @@ impl Picker {
     async fn read_pods(
         &self,
         reads: &mut Reads,
-        names: &[Arc<str>],
+        subjects: &Subjects,
         waiting: &BTreeSet<Arc<str>>,
         summary: &mut PickingSummary,
     ) {
+        let names = &subjects.with_pods;
         reads
             .by_service
             .retain(|name, _| names.binary_search(name).is_ok());
@@ -136,7 +139,7 @@ impl Picker {
         // The oldest read comes first, so that the others get their turn in the next pass.
         due.sort_by_key(|(read_at, ..)| *read_at);
         for (_, namespace, services) in &due {
-            let seen = self.read_namespace(namespace, services, &reads.by_service);
+            let seen = self.read_namespace(namespace, services, subjects, &reads.by_service);
             let mut read = NamespaceRead {
                 at: Instant::now(),
                 refused: None,
@@ -178,6 +181,7 @@ impl Picker {
         &self,
         namespace: &str,
         services: &[Arc<str>],
+        subjects: &Subjects,
         earlier: &HashMap<Arc<str>, SeenPods>,
     ) -> Result<Seen, SourceError> {
         let mut samples = match self.metrics.read(Some(namespace)).await {
@@ -193,7 +197,9 @@ impl Picker {
         };
 
         let with_state = |name: &Arc<str>| Some((name.clone(), self.cluster.service(name)?));
-        let states: Vec<_> = services.iter().filter_map(with_state).collect();
+        let all = services.iter().filter_map(with_state);
+        let (states, others): (Vec<_>, Vec<_>) =
+            all.partition(|(name, _)| subjects.inheriting.contains(name));
         let mut wanted = WantedPods::default();
         for (_, state) in &states {
             wanted.add_pods(state, &samples, false);
@@ -219,6 +225,11 @@ impl Picker {
         let mut seen = Vec::new();
         for (name, state) in states {
             if shows_pods(&state, &samples, may_read_pods) {
+                seen.push((name, SeenPods::of(&state, &samples)));
+            }
+        }
+        for (name, state) in others {
+            if shows_pods(&state, &samples, false) {
                 seen.push((name, SeenPods::of(&state, &samples)));
             }
         }
