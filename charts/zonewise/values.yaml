@@ -126,7 +126,7 @@ measureLoad: true
 weightsFrom: auto
 
 # -- Give a Service's first hints a spread of 100 % if its weights follow its load. The leader narrows the spread once it has measured the
-# pods, so new hints take five minutes or more to become local. Without metrics, the spread stays.
+# pods, so new hints become local only in steps. Without metrics, the spread stays.
 # Without the controller, this has no effect. A missing or empty key means `true`.
 # @section -- Behavior
 safeStart: true
