@@ -183,6 +183,15 @@ func (it shopReport) describe(name string) string {
 	return "-"
 }
 
+// inZoneBy is the reported traffic in zone if each Service weighs as much as its counted bytes.
+func (it shopReport) inZoneBy(counted byteCounts) float64 {
+	sum := 0.0
+	for _, service := range it.Services {
+		sum += service.InZone.Now * float64(counted[service.Name].all)
+	}
+	return sum / float64(counted.total().all)
+}
+
 func shareAndWeight(inZone, weight float64) string {
 	return fmt.Sprintf("%.1f %% (%.0f %%)", 100*inZone, 100*weight)
 }
@@ -208,6 +217,12 @@ func expectReportNearCount(t *testing.T, phase string, counted byteCounts) {
 	if math.Abs(plain.Totals.InZone.Now-total.inZone()) > reportTolerance {
 		t.Errorf("%s: recommend reports %.1f %% in zone, but the nodes have counted %.1f %%",
 			phase, 100*plain.Totals.InZone.Now, 100*total.inZone())
+	}
+	// This tells wrong shares of the Services from wrong weights.
+	byCount := plain.inZoneBy(counted)
+	t.Logf("%s: weighed by the counted bytes, recommend's shares give %.1f %%", phase, 100*byCount)
+	if math.Abs(byCount-total.inZone()) > reportTolerance {
+		t.Errorf("%s: the Services' shares are wrong, because the nodes have counted %.1f %%", phase, 100*total.inZone())
 	}
 }
 
