@@ -205,3 +205,22 @@ async fn a_leader_exports_no_saving_before_it_has_read_the_routes() {
     api.calls().ingresses = None;
     until("a saving", || has_saving(&serve), true).await;
 }
+
+#[tokio::test]
+async fn a_later_opt_in_has_no_saving_before_its_pods_are_read() {
+    let api = cluster();
+    let serve = start_saving(&api).await;
+    api.set_metrics(|_| Fault::status(500, "InternalError"));
+    add(&api, "bank/web", "PreferZone", "capacity");
+    let has_problem = || {
+        status(&serve, "summary", "/picking/problem")
+            .to_string()
+            .contains("bank")
+    };
+    until("a problem", has_problem, true).await;
+    let savings = || serve.metrics().count("zonewise_services_with_saving", &[]);
+    assert_eq!(savings(), 1);
+
+    api.set_metrics(usage);
+    until("both savings", savings, 2).await;
+}

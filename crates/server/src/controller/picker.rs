@@ -159,9 +159,10 @@ impl Picker {
             if policy.pick.is_some() {
                 subjects.inheriting.insert(name.clone());
             }
-            subjects.has_any |= policy.pick.is_some() || has_opt_in;
             if policy.pick.is_some() || (has_opt_in && self.measures_all_cpu) {
                 subjects.with_pods.push(name);
+            } else if has_opt_in {
+                subjects.without_pods.push(name);
             }
         }
         subjects
@@ -171,13 +172,9 @@ impl Picker {
     async fn refresh(&self, term: &mut Term, waiting: &BTreeSet<Arc<str>>) {
         const SUBJECT: &str = "reading the routes, the data plane and the pods";
         let subjects = self.subjects();
-        if !subjects.has_any {
+        if subjects.with_pods.is_empty() && subjects.without_pods.is_empty() {
             *term = Term::default();
-            let picking = Picking {
-                has_read: true,
-                ..Picking::default()
-            };
-            self.state.set_picking(&self.cluster, picking);
+            self.state.set_picking(&self.cluster, Picking::default());
             return;
         }
 

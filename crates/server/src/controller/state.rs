@@ -1,6 +1,6 @@
 //! The controller's state, as the status API shows it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
@@ -35,8 +35,8 @@ pub(crate) struct ControllerState {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Picking {
     pub sightings: Arc<Sightings>,
-    /// Whether the leader has looked for all traffic that may bypass its hints.
-    pub has_read: bool,
+    /// The Services for which the leader has looked for traffic that may bypass their hints.
+    pub examined: BTreeSet<Arc<str>>,
     /// Whether a list of routes was refused.
     pub lacks_routes: bool,
     pub data_plane: DataPlane,
@@ -80,7 +80,8 @@ impl ControllerState {
             let [before, after] = [&old, &new].map(|picking| {
                 let pods = picking.sightings.pods.get(&name);
                 let signs = pods.map_or_default(|it| &*it.signs);
-                (picking.reasons.get(&name), signs)
+                let is_examined = picking.examined.contains(&name);
+                (picking.reasons.get(&name), signs, is_examined)
             });
             if affects_all || before != after {
                 cluster.changes().note_advice(&name);

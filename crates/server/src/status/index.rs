@@ -79,6 +79,7 @@ pub(super) struct SharedValues {
 }
 
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct IndexedService {
     /// `namespace/name`.
     pub name: Arc<str>,
@@ -88,6 +89,8 @@ pub(super) struct IndexedService {
     pub is_unprotected: bool,
     /// Whether a stored hint lets a zone use the pods of another.
     pub has_lent_pods: bool,
+    /// Whether the rows show what the leader has read of the Service's routes and pods.
+    pub is_examined: bool,
     pub rewrites: ServiceRewrites,
     pub kubernetes_in_zone: Option<f64>,
     /// A change of reason does not reset this time.
@@ -144,6 +147,7 @@ impl IndexedService {
             is_unprotected: is_unprotected(inputs, name),
             has_lent_pods: state.slices.iter().any(|slice| lends(slice)),
             rewrites: inputs.cluster.rewrites(name),
+            is_examined: inputs.picking.examined.contains(name),
             kubernetes_in_zone: catch_unwind(AssertUnwindSafe(baseline)).unwrap_or_default(),
             without_hints_since,
             history: history.as_slice().into(),

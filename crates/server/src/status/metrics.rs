@@ -117,11 +117,7 @@ impl OutcomeCollector {
         let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));
         gauges(encoder, services, "state", counts)?;
         encode_borrowers(encoder, index)?;
-        // Prometheus would keep a saving for traffic that has bypassed the hints.
-        if leadership.is_some() && !self.state.controller.picking.load().has_read {
-            return Ok(());
-        }
-        savings::encode(encoder, index)
+        savings::encode(encoder, index, leadership.is_some())
     }
 }
 

@@ -30,9 +30,10 @@ pub(super) const REFRESH_WINDOWS: u32 = 5;
 /// The Services that the leader reads for.
 #[derive(Default)]
 pub(super) struct Subjects {
-    pub has_any: bool,
     /// Those whose pods it reads, sorted.
     pub with_pods: Vec<Arc<str>>,
+    /// Those for which it reads only the routes and the data plane.
+    pub without_pods: Vec<Arc<str>>,
     /// Those that inherit Overlap. The others need only their PodMetrics, which show a sidecar.
     pub inheriting: BTreeSet<Arc<str>>,
 }
@@ -98,9 +99,10 @@ impl Picker {
         let earlier = self.state.picking.load_full();
         let kinds = &routes.refused_kinds;
         routes.proxied.keep(&earlier.sightings.proxied, kinds);
+        let examined = reads.by_service.keys().chain(&subjects.without_pods);
         Some(Picking {
             sightings: Arc::new(Sightings::new(routes.proxied, reads.by_service.clone())),
-            has_read: reads.is_complete,
+            examined: examined.cloned().collect(),
             lacks_routes,
             data_plane,
             platform,

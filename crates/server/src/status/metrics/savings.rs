@@ -41,13 +41,22 @@ fn dollars(service: &IndexedService, credit: Credit) -> Option<f64> {
     credit.monthly_dollars
 }
 
-pub(super) fn encode(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -> fmt::Result {
+/// Only a replica that `has_controller` can examine Services.
+pub(super) fn encode(
+    encoder: &mut DescriptorEncoder<'_>,
+    index: &ServiceIndex,
+    has_controller: bool,
+) -> fmt::Result {
     // An empty index would look like a time without savings.
     if !index.is_synced() {
         return Ok(());
     }
     let mut services: Vec<_> = index.services.iter().map(|it| (it, it.credit())).collect();
     services.retain(|(_, credit)| credit.in_zone != 0.0);
+    // Prometheus would keep a saving for traffic that has bypassed the hints.
+    if has_controller {
+        services.retain(|(service, credit)| service.is_examined || credit.in_zone < 0.0);
+    }
     let count = Descriptor {
         name: SERVICES,
         help: "Services that keep more or less in zone than under Kubernetes' own routing. Absent on a follower",
