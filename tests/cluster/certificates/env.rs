@@ -48,12 +48,15 @@ impl CertEnv {
         env
     }
 
-    /// Grants exactly the chart's default permissions (docs/security.md), under this test's names.
+    /// Grants those of the chart's default permissions (docs/security.md) that this cluster has a use
+    /// for, under this test's names.
     async fn permit(&self) {
         let anywhere = json!([
             {"apiGroups": [""], "resources": ["namespaces", "nodes", "services"], "verbs": ["list", "watch"]},
             {"apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"], "verbs": ["list", "watch", "patch"]},
             {"apiGroups": ["events.k8s.io"], "resources": ["events"], "verbs": ["create"]},
+            {"apiGroups": ["networking.k8s.io"], "resources": ["ingresses"], "verbs": ["list"]},
+            {"apiGroups": ["apps"], "resources": ["daemonsets"], "verbs": ["list"]},
             {"apiGroups": ["admissionregistration.k8s.io"],
              "resources": ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"],
              "resourceNames": [self.name], "verbs": ["get", "patch"]},
