@@ -3,8 +3,8 @@
 # Another compiler would replace the builds of the machine's own, so it has a folder of its own.
 CROSS_TARGET := $(TARGET)/platforms
 # That compiler is older than `rust-version`, and has one of the functions that zonewise calls only as an unstable feature.
-CROSS_ENV := PATH="$(abspath $(CROSS_RUST))/bin:$$PATH" CARGO_TARGET_DIR=$(CROSS_TARGET) RUSTC_BOOTSTRAP=1 \
-	RUSTFLAGS='-Zcrate-attr=feature(result_option_map_or_default) -Aunused_features'
+CROSS_FLAGS := RUSTC_BOOTSTRAP=1 RUSTFLAGS='-Zcrate-attr=feature(result_option_map_or_default) -Aunused_features'
+CROSS_ENV := PATH="$(abspath $(CROSS_RUST))/bin:$$PATH" CARGO_TARGET_DIR=$(CROSS_TARGET) $(CROSS_FLAGS)
 ARM64_ENV := $(CROSS_ENV) CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc \
 	CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER=$(abspath tests/platforms/qemu-arm64)
 

@@ -33,7 +33,7 @@ record-release: need-rust $(CONTROLPLANE) $(HELM) ## Record this version's inter
 .PHONY: test-image
 test-image: $(CRANE) $(CROSS_RUST) ## Build the image, run its demo, and save it as target/image.tar (Linux, needs micromamba; as root without docker)
 	$(call step,the image)
-	@.ci/test-image $(TARGET)/image.tar $(CRANE) $(CROSS_RUST)
+	@.ci/test-image $(TARGET)/image.tar $(CRANE) $(CROSS_RUST) $(CROSS_FLAGS)
 
 .PHONY: test-alerts
 test-alerts: need-rust $(HELM) $(PROMTOOL_3)
