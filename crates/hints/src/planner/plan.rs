@@ -71,7 +71,7 @@ impl Fixed {
 /// Callers must sort the endpoints by a stable key, such as the address. The order decides which endpoints serve
 /// another zone, and the same set must always give the same plan.
 #[derive(Debug)]
-pub struct Planner<'a> {
+pub(crate) struct Planner<'a> {
     pub(super) needs: Needs,
     pub(super) free: &'a [Endpoint],
     /// The number of free endpoints in each zone.
@@ -80,32 +80,14 @@ pub struct Planner<'a> {
     keep: KeepRules,
 }
 
-/// A plan that may not be needed. The fresh plan stays a list of counts until a caller asks for its hints.
-#[derive(Debug)]
-enum Draft {
-    Kept(Hints),
-    /// How many of the free endpoints serve each zone.
-    Fresh(Vec<u32>),
-}
-
 impl<'a> Planner<'a> {
     /// Prepares to plan hints for the `free` endpoints. The `fixed` endpoints keep their hints.
+    /// Each zone also gets its `floor`.
     ///
     /// # Errors
     /// [`Shortfall`] if there are too few endpoints for the ceiling. Each zone needs a *minimum* number of endpoints
     /// to stay under it.
     pub fn new(
-        weights: &[u64],
-        threshold: Threshold,
-        keep: KeepRules,
-        free: &'a [Endpoint],
-        fixed: &'a Fixed,
-    ) -> Result<Self, Shortfall> {
-        Self::with_floor(weights, threshold, &Floor::default(), keep, free, fixed)
-    }
-
-    /// Like [`Self::new`], but each zone also gets its floor.
-    pub(crate) fn with_floor(
         weights: &[u64],
         threshold: Threshold,
         floor: &Floor,
@@ -131,34 +113,22 @@ impl<'a> Planner<'a> {
         })
     }
 
-    /// Yields the kept plan and the fresh plan, best first. Each gives every zone its minimum. The iterator is empty
+    /// The better of the kept plan and the fresh plan. Each gives every zone its minimum. `None`
     /// only if the fixed hints make a minimum unreachable.
-    pub fn plans(&self) -> impl Iterator<Item = Hints> + '_ {
-        let fresh = self.fresh();
-        let quality = fresh.as_ref().map(|counts| self.quality_of_fresh(counts));
+    pub fn plan(&self) -> Option<Hints> {
+        let Some(counts) = self.fresh() else {
+            return self.kept(f64::INFINITY);
+        };
+        let fresh = self.quality_of_fresh(&counts);
 
         // The kept plan moves hints until its overload is within the margin of the fresh plan's.
-        let max_overload = match quality {
-            Some(fresh) => fresh.worst_overload + self.keep.overload + ROUNDING,
-            None => f64::INFINITY,
-        };
-        let kept = self.kept(max_overload);
-
-        let fresh_first = match (&quality, &kept) {
-            (Some(fresh), Some(kept)) => self.is_better(fresh, kept),
-            _ => true,
-        };
-        let fresh = fresh.map(Draft::Fresh);
-        let kept = kept.map(Draft::Kept);
-        let drafts = if fresh_first {
-            [fresh, kept]
-        } else {
-            [kept, fresh]
-        };
-        drafts.into_iter().flatten().map(|draft| match draft {
-            Draft::Kept(hints) => hints,
-            Draft::Fresh(counts) => self.assign(counts),
-        })
+        let max_overload = fresh.worst_overload + self.keep.overload + ROUNDING;
+        if let Some(kept) = self.kept(max_overload)
+            && !self.is_better(&fresh, &kept)
+        {
+            return Some(kept);
+        }
+        Some(self.assign(counts))
     }
 
     fn zones(&self) -> usize {
@@ -280,8 +250,8 @@ pub fn auto(weights: &[u64], threshold: Threshold, origins: &[Origin]) -> Result
     let bare = |&origin: &Origin| Endpoint { origin, hint: None };
     let free: Vec<Endpoint> = origins.iter().map(bare).collect();
     let none_fixed = Fixed::none(weights.len());
-    let planner = Planner::new(weights, threshold, KeepRules::default(), &free, &none_fixed)?;
-    let plan = planner.plans().next();
+    let (floor, keep) = (Floor::default(), KeepRules::default());
+    let plan = Planner::new(weights, threshold, &floor, keep, &free, &none_fixed)?.plan();
     Ok(plan.expect("minima that fit can be had when no hint is fixed"))
 }
 
@@ -320,8 +290,9 @@ mod tests {
     ) -> Option<Hints> {
         let free = endpoints(origins, hints);
         let keep = KeepRules::default();
-        let planner = Planner::new(weights, Threshold::KUBERNETES, keep, &free, fixed).unwrap();
-        planner.plans().next()
+        let floor = Floor::default();
+        let planner = Planner::new(weights, Threshold::KUBERNETES, &floor, keep, &free, fixed);
+        planner.unwrap().plan()
     }
 
     fn planned(weights: &[u64], origins: &[u16], hints: &[Option<u16>]) -> Hints {

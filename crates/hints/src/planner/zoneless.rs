@@ -39,10 +39,6 @@ pub enum Cause {
 
 impl Zoneless {
     /// Lists the endpoints, then each cause with its remedy.
-    pub fn message(&self) -> String {
-        self.explanation().message()
-    }
-
     pub(super) fn explanation(&self) -> Explanation {
         let (endpoints, have) = match self.first.len() + self.more {
             1 => ("Endpoint", "has"),
@@ -106,6 +102,7 @@ mod tests {
             more: endpoints.saturating_sub(3),
             causes: causes.into(),
         }
+        .explanation()
         .message()
     }
 

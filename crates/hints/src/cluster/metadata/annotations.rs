@@ -161,15 +161,6 @@ pub enum TopologyMode {
 }
 
 impl TopologyMode {
-    /// The value of the annotation.
-    pub fn value(&self) -> &str {
-        match self {
-            Self::Heuristic(heuristic) => heuristic.annotation(),
-            Self::Disabled => "Disabled",
-            Self::Other(value) => value,
-        }
-    }
-
     /// Ignores white space only around zonewise's own values. Kubernetes and the data planes compare `Auto` and
     /// `Disabled` literally, and zonewise must agree with them.
     fn read(value: &str) -> Self {

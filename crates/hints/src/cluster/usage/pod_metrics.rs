@@ -59,10 +59,8 @@ impl PodSample {
                 names.insert(hash, name.into());
             }
         }
-        let cores = containers.iter().map(|(_, cores)| Some(*cores));
-        let sample = sum(&wire.metadata, &wire.timestamp, &wire.window, cores)?;
         Some(Self {
-            sample,
+            sample: sum(wire, &containers)?,
             containers,
             names,
         })
@@ -128,13 +126,6 @@ impl From<Usages> for Samples {
     }
 }
 
-/// The sample of [`PodSample::read`], for an item without the names of its containers. It serves users of this crate.
-pub fn sample<T: WireText>(wire: &PodMetrics<T>) -> Option<Sample> {
-    let containers = wire.containers.items().iter();
-    let cores = containers.map(|container| cores(&container.get()?.usage));
-    sum(&wire.metadata, &wire.timestamp, &wire.window, cores)
-}
-
 fn cores(usage: &Loose<Resources>) -> Option<f64> {
     let cpu = usage.get()?.cpu.text()?;
     // `parse_cores` reads a negative quantity as zero, which would pass for an idle container.
@@ -145,22 +136,17 @@ fn cores(usage: &Loose<Resources>) -> Option<f64> {
 }
 
 /// The sample of a pod, given the cores of each of its containers.
-fn sum<T: WireText>(
-    metadata: &Loose<Metadata<T>>,
-    timestamp: &Loose<T>,
-    window: &Loose<T>,
-    containers: impl ExactSizeIterator<Item = Option<f64>>,
-) -> Option<Sample> {
-    if containers.len() == 0 {
+fn sum<T: WireText>(wire: &PodMetrics<T>, containers: &[(NameHash, f64)]) -> Option<Sample> {
+    if containers.is_empty() {
         return None;
     }
-    let metadata = metadata.get()?;
+    let metadata = wire.metadata.get()?;
     let pod = metadata.name.text()?;
-    let to: Timestamp = timestamp.text()?.parse().ok()?;
-    let window: SignedDuration = window.text()?.parse().ok()?;
+    let to: Timestamp = wire.timestamp.text()?.parse().ok()?;
+    let window: SignedDuration = wire.window.text()?.parse().ok()?;
     Some(Sample {
         pod: pod.into(),
-        load: containers.sum::<Option<f64>>()?,
+        load: containers.iter().map(|(_, cores)| cores).sum(),
         from: to.checked_sub(window.unsigned_abs()).ok()?,
         to,
         revision: revision(pod, metadata),
@@ -215,10 +201,8 @@ mod tests {
         });
         json_patch::merge(&mut object, changes);
         let text = object.to_string();
-        let named = PodSample::read::<Box<str>>(&serde_json::from_str(&text).unwrap());
-        let unnamed = sample::<Box<str>>(&serde_json::from_str(&text).unwrap());
-        assert_eq!(named.map(|it| it.sample), unnamed);
-        unnamed
+        let read = PodSample::read::<Box<str>>(&serde_json::from_str(&text).unwrap());
+        read.map(|it| it.sample)
     }
 
     #[test]

@@ -31,9 +31,8 @@ impl Strategy for Auto {
         }
 
         let floor = &area.zones.floor;
-        let planner =
-            Planner::with_floor(weights, rules.threshold, floor, rules.keep, &free, &fixed);
-        let best = planner.map_err(Reason::Shortfall)?.plans().next();
+        let planner = Planner::new(weights, rules.threshold, floor, rules.keep, &free, &fixed);
+        let best = planner.map_err(Reason::Shortfall)?.plan();
         let mut free_hints = best.ok_or(BLOCKED)?.into_iter();
 
         // The plan has hints only for the free endpoints, in their order.
