@@ -39,6 +39,13 @@ impl<'a> ServedByPort<'a> {
         }
     }
 
+    /// The plan's hints for all endpoints of the slice with this index, ready or not.
+    pub fn project_onto(&self, index: usize) -> Vec<ZoneSet> {
+        let mut hints = self.merged.set.project_onto(index, self.plan);
+        self.hint_not_ready(index, &mut hints);
+        hints
+    }
+
     /// Fills in `hints` for the unready endpoints of the slice with this index.
     ///
     /// Cilium does not treat terminating endpoints as active, even if they are ready. They count here only if the other

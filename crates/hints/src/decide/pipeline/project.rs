@@ -66,7 +66,7 @@ pub(super) fn one(merged: &Merged<'_>, changes_endpoints: bool) -> Result<Vec<Zo
     let target = lasting_target(merged).map_err(|reason| refusal(merged, reason, Some(SENT)))?;
     // The only slice gets the whole target in one write, and planning has already checked that.
     if !has_siblings {
-        return Ok(Projection::new(merged, &target).onto(SENT));
+        return Ok(ServedByPort::new(merged, &target).project_onto(SENT));
     }
     if_safe(merged, &target).ok_or(Reason::SiblingsOutOfStep {
         siblings: merged.slices.len() - 1,
@@ -81,7 +81,7 @@ fn one_isolated(
 ) -> Result<Vec<ZoneSet>, Reason> {
     let siblings = merged.slices.len() - 1;
     if siblings == 0 {
-        return Ok(Projection::new(merged, &isolated.target).onto(SENT));
+        return Ok(ServedByPort::new(merged, &isolated.target).project_onto(SENT));
     }
     let if_allowed = |plan: &[ZoneSet]| {
         if_safe_by(merged, plan, |slices| {
@@ -127,34 +127,10 @@ pub(super) fn all(merged: &Merged<'_>) -> Result<Vec<Vec<ZoneSet>>, Reason> {
         check_capacity(merged)?;
         lasting_target(merged).map_err(|reason| refusal(merged, reason, None))?
     };
-    let projection = Projection::new(merged, &target);
+    let served = ServedByPort::new(merged, &target);
     Ok((0..merged.slices.len())
-        .map(|slice| projection.onto(slice))
+        .map(|slice| served.project_onto(slice))
         .collect())
-}
-
-/// A plan, with what the projections onto all slices share.
-struct Projection<'a> {
-    merged: &'a Merged<'a>,
-    plan: &'a [ZoneSet],
-    served: ServedByPort<'a>,
-}
-
-impl<'a> Projection<'a> {
-    fn new(merged: &'a Merged<'a>, plan: &'a [ZoneSet]) -> Self {
-        let served = ServedByPort::new(merged, plan);
-        Self {
-            merged,
-            plan,
-            served,
-        }
-    }
-
-    fn onto(&self, slice: usize) -> Vec<ZoneSet> {
-        let mut hints = self.merged.set.project_onto(slice, self.plan);
-        self.served.hint_not_ready(slice, &mut hints);
-        hints
-    }
 }
 
 /// The projection of `plan` onto the request's slice, if that write is safe on each of its ports.
@@ -198,7 +174,7 @@ fn if_safe_by(
     plan: &[ZoneSet],
     holds: impl FnOnce(&[&SliceRecord]) -> bool,
 ) -> Option<Vec<ZoneSet>> {
-    let hints = Projection::new(merged, plan).onto(SENT);
+    let hints = ServedByPort::new(merged, plan).project_onto(SENT);
     let capacity = merged.snapshot.capacity();
     let written = merged.slices[SENT].with_zone_hints(|index, _| capacity.hint_set(&hints[index]));
     let slices = [&[&written], &merged.slices[1..]].concat();

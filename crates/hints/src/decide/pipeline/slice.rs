@@ -55,33 +55,17 @@ fn decide_under(
     stored: &StoredHints,
     settings: &Settings,
 ) -> Decision {
-    let eligibility = check_slice(service, sent, settings, policy);
-    let is_eligible = eligibility.is_ok();
-    let allowed = may_hint(snapshot, sent, policy, eligibility);
-    let planned = match &allowed {
-        Ok((state, params)) => {
-            let slice = stored.apply_to(sent);
-            let slices = with_siblings(state, &slice, settings);
-            let terms = policy.for_slices(params, snapshot, &slices, settings);
-            if keeps_kubernetes_hints(snapshot, &slices, &terms.params, policy) {
-                check_return(snapshot, &slices, &terms.params)
-                    .and_then(|()| kubernetes_hints(snapshot, sent))
-            } else {
-                plan_one(snapshot, state, &slices, &terms, settings)
-            }
+    let plan = |state: &ServiceState, params: &PlanParams| {
+        let slice = stored.apply_to(sent);
+        let slices = with_siblings(state, &slice, settings);
+        let terms = policy.for_slices(params, snapshot, &slices, settings);
+        if keeps_kubernetes_hints(snapshot, &slices, &terms.params, policy) {
+            check_return(snapshot, &slices, &terms.params)?;
+            return kubernetes_hints(snapshot, sent);
         }
-        Err(no_plan) => Err(no_plan.clone()),
+        plan_one(snapshot, state, &slices, &terms, settings)
     };
-    let params = allowed.ok().map(|(_, params)| params);
-    conclude(
-        snapshot,
-        sent,
-        stored,
-        policy.mode,
-        is_eligible,
-        params,
-        planned,
-    )
+    decide_by(policy, snapshot, service, sent, stored, settings, plan)
 }
 
 /// Decides the hints that the Service's cached slices have once all of them are written. Returns one decision for each
@@ -101,55 +85,47 @@ pub fn decide_all(
     // The first slice of an address type plans for its siblings too. Their results wait here for their turn.
     let mut waiting = BTreeMap::new();
     let decisions = cached.slices.iter().map(|slice| {
-        let eligibility = check_slice(service, slice, settings, &policy);
-        let is_eligible = eligibility.is_ok();
-        let allowed = may_hint(snapshot, slice, &policy, eligibility);
-        let planned = match &allowed {
-            Ok((state, params)) => {
-                if !waiting.contains_key(&*slice.name) {
-                    let slices = with_siblings(state, slice, settings);
-                    let terms = policy.for_slices(params, snapshot, &slices, settings);
-                    let planned =
-                        if keeps_kubernetes_hints(snapshot, &slices, &terms.params, &policy) {
-                            slices
-                                .iter()
-                                .map(|it| kubernetes_hints(snapshot, it))
-                                .collect()
-                        } else {
-                            plan_all(snapshot, &slices, &terms, settings)
-                        };
-                    waiting.extend(slices.iter().map(|slice| &*slice.name).zip(planned));
-                }
-                waiting
-                    .remove(&*slice.name)
-                    .expect("a slice is among the planned slices")
+        let plan = |_: &ServiceState, params: &PlanParams| {
+            if !waiting.contains_key(&*slice.name) {
+                let slices = with_siblings(cached, slice, settings);
+                let terms = policy.for_slices(params, snapshot, &slices, settings);
+                let planned = if keeps_kubernetes_hints(snapshot, &slices, &terms.params, &policy) {
+                    slices
+                        .iter()
+                        .map(|it| kubernetes_hints(snapshot, it))
+                        .collect()
+                } else {
+                    plan_all(snapshot, &slices, &terms, settings)
+                };
+                waiting.extend(slices.iter().map(|slice| &*slice.name).zip(planned));
             }
-            Err(no_plan) => Err(no_plan.clone()),
+            waiting
+                .remove(&*slice.name)
+                .expect("a slice is among the planned slices")
         };
-        let params = allowed.ok().map(|(_, params)| params);
-        conclude(
-            snapshot,
-            slice,
-            &StoredHints::AsSent,
-            policy.mode,
-            is_eligible,
-            params,
-            planned,
-        )
+        let stored = &StoredHints::AsSent;
+        decide_by(&policy, snapshot, service, slice, stored, settings, plan)
     });
     decisions.collect()
 }
 
-/// Turns the result of planning into a decision.
-fn conclude(
+/// Runs `plan` if zonewise may hint the slice, and turns the result into a decision.
+fn decide_by(
+    policy: &Policy,
     snapshot: &Snapshot<'_>,
+    service: Option<&str>,
     sent: &SliceRecord,
     stored: &StoredHints,
-    mode: Mode,
-    is_eligible: bool,
-    params: Option<PlanParams>,
-    planned: Planned,
+    settings: &Settings,
+    plan: impl FnOnce(&ServiceState, &PlanParams) -> Planned,
 ) -> Decision {
+    let eligibility = check_slice(service, sent, settings, policy);
+    let is_eligible = eligibility.is_ok();
+    let (planned, params) = match may_hint(snapshot, sent, policy, eligibility) {
+        Ok((state, params)) => (plan(state, &params), Some(params)),
+        Err(no_plan) => (Err(no_plan), None),
+    };
+
     let named = planned.iter().flatten().flat_map(ZoneSet::zones);
     let capacity = snapshot.capacity.covering(named.copied()).clone();
     let (action, reason) = match planned {
@@ -175,7 +151,7 @@ fn conclude(
         action,
         reason,
         params,
-        mode,
+        mode: policy.mode,
         is_eligible,
         capacity,
     }
