@@ -62,65 +62,7 @@ impl Policy {
         namespace: Option<&NamespaceRecord>,
         settings: &Settings,
     ) -> Self {
-        Self::resolve_under(NetSwitch::Unset, name, service, namespace, settings)
-    }
-
-    fn resolve_under(
-        switch: NetSwitch,
-        name: &str,
-        service: &ServiceRecord,
-        namespace: Option<&NamespaceRecord>,
-        settings: &Settings,
-    ) -> Self {
-        let opt_in = read_under(switch, service, namespace, settings);
-        let is_reserved = settings.is_reserved(name);
-        let mut source = match &opt_in {
-            Ok(OptIn::Heuristic(source, _)) => Some(*source),
-            Ok(OptIn::SafetyNet) => Some(OptInSource::TrafficDistribution),
-            Ok(_) => None,
-            Err(error) => Some(match error.owner {
-                Owner::Service if error.invalid.key == HEURISTIC => OptInSource::Heuristic,
-                Owner::Service => OptInSource::TopologyMode,
-                Owner::Namespace => OptInSource::Namespace,
-            }),
-        };
-        // A Service that can never have zonewise's hints does not count as opted in.
-        if service.hints_unused.is_some() || is_reserved {
-            source = None;
-        }
-        let is_covered = source.is_some() && opt_in == Ok(OptIn::SafetyNet);
-        let mut cover = None;
-        if source.is_some()
-            && opt_in.is_err()
-            && net::covers_without_typos(switch, service, namespace, settings)
-        {
-            cover = Some(Cover::Unprotected(CoverGap::InvalidHeuristic));
-        }
-
-        let params = check_eligible(name, service, namespace)
-            .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
-        // `with_own_distribution` finds out whether such a Service has the net.
-        let may_have_net = params
-            .as_ref()
-            .is_ok_and(|it| own_distribution::applies(service, it));
-        let policy = Self {
-            mode: mode(service, namespace, settings),
-            is_reserved,
-            source,
-            params,
-            spread: 0,
-            headroom: None,
-            net: None,
-            cover,
-            is_covered,
-            allows_handover: false,
-            overridden: None,
-            pick: None,
-        };
-        if may_have_net {
-            return policy;
-        }
-        policy.with_invalid_mode(name, service, namespace, settings)
+        NetSwitch::Unset.policy(name, service, namespace, settings)
     }
 
     /// An invalid `zonewise.dev/mode` may be a misspelt `Off` or `Observe`, so the hints stay. But
@@ -345,7 +287,55 @@ impl NetSwitch {
         namespace: Option<&NamespaceRecord>,
         settings: &Settings,
     ) -> Policy {
-        Policy::resolve_under(self, name, service, namespace, settings)
+        let opt_in = read_under(self, service, namespace, settings);
+        let is_reserved = settings.is_reserved(name);
+        let mut source = match &opt_in {
+            Ok(OptIn::Heuristic(source, _)) => Some(*source),
+            Ok(OptIn::SafetyNet) => Some(OptInSource::TrafficDistribution),
+            Ok(_) => None,
+            Err(error) => Some(match error.owner {
+                Owner::Service if error.invalid.key == HEURISTIC => OptInSource::Heuristic,
+                Owner::Service => OptInSource::TopologyMode,
+                Owner::Namespace => OptInSource::Namespace,
+            }),
+        };
+        // A Service that can never have zonewise's hints does not count as opted in.
+        if service.hints_unused.is_some() || is_reserved {
+            source = None;
+        }
+        let is_covered = source.is_some() && opt_in == Ok(OptIn::SafetyNet);
+        let mut cover = None;
+        if source.is_some()
+            && opt_in.is_err()
+            && net::covers_without_typos(self, service, namespace, settings)
+        {
+            cover = Some(Cover::Unprotected(CoverGap::InvalidHeuristic));
+        }
+
+        let params = check_eligible(name, service, namespace)
+            .and_then(|()| plan_params(name, service, namespace, settings, opt_in));
+        // `with_own_distribution` finds out whether such a Service has the net.
+        let may_have_net = params
+            .as_ref()
+            .is_ok_and(|it| own_distribution::applies(service, it));
+        let policy = Policy {
+            mode: mode(service, namespace, settings),
+            is_reserved,
+            source,
+            params,
+            spread: 0,
+            headroom: None,
+            net: None,
+            cover,
+            is_covered,
+            allows_handover: false,
+            overridden: None,
+            pick: None,
+        };
+        if may_have_net {
+            return policy;
+        }
+        policy.with_invalid_mode(name, service, namespace, settings)
     }
 }
 

@@ -58,12 +58,11 @@ pub(super) fn plan_params(
             return merge_params(service, namespace, settings, source, heuristic).map_err(invalid);
         }
         OptIn::SafetyNet => return Ok(net::params(service, namespace, settings)),
-        OptIn::Disabled {
-            kubernetes_hints: true,
-        } => NoPlan::untouched(Reason::OptedOut),
-        OptIn::Disabled {
-            kubernetes_hints: false,
-        } => NoPlan::strip(Reason::OptedOut),
+        // Kubernetes writes its own hints for a `trafficDistribution`. These hints stay.
+        OptIn::Disabled if service.traffic_distribution.is_some() => {
+            NoPlan::untouched(Reason::OptedOut)
+        }
+        OptIn::Disabled => NoPlan::strip(Reason::OptedOut),
         OptIn::Other(value) => NoPlan::untouched(Reason::OtherHeuristic { value }),
         OptIn::LeftToKubernetes => NoPlan::untouched(Reason::LeftToKubernetes),
         OptIn::SameNode => NoPlan::untouched(Reason::PreferSameNode),

@@ -8,7 +8,7 @@
 
 use super::opt_in::OptInSource;
 use super::params::PlanParams;
-use super::precedence::{AnnotationError, Owner, configured_threshold, first_set};
+use super::precedence::{AnnotationError, Owner, configured_threshold, first_set, value_of};
 use crate::cluster::records::slice::{AddressType, SliceRecord};
 use crate::decide::input::callers::excluded_caller;
 use crate::decide::input::dead_pods::DeadPods;
@@ -28,14 +28,11 @@ pub(super) fn check_cpu_annotations(
     let (own, inherited) = (snapshot.annotations(), snapshot.inherited());
 
     // The larger spread applies, so neither overrides the other. Each may be a mistyped 100%, which all heuristics follow.
-    first_set([(Owner::Service, own.spread.as_ref())])?;
-    first_set([(Owner::Namespace, inherited.spread.as_ref())])?;
+    value_of(Owner::Service, own.spread.as_ref())?;
+    value_of(Owner::Namespace, inherited.spread.as_ref())?;
     if params.learns() {
-        first_set([(Owner::Service, own.cpu_capacity.as_ref())])?;
-        first_set([
-            (Owner::Service, own.cpu_target.as_ref()),
-            (Owner::Namespace, inherited.cpu_target.as_ref()),
-        ])?;
+        value_of(Owner::Service, own.cpu_capacity.as_ref())?;
+        first_set(own.cpu_target.as_ref(), inherited.cpu_target.as_ref())?;
     }
     Ok(())
 }

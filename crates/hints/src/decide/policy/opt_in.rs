@@ -4,7 +4,7 @@
 //! a ceiling.
 
 use super::net_switch::NetSwitch;
-use super::precedence::{AnnotationError, Owner, first_set};
+use super::precedence::{AnnotationError, Owner, value_of};
 use crate::cluster::metadata::annotations::{AnnotationKey, Annotations, TopologyMode};
 use crate::cluster::records::namespace::NamespaceRecord;
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution};
@@ -12,13 +12,15 @@ use crate::planner::heuristic::Heuristic;
 use crate::settings::Settings;
 
 /// The setting that opts a Service in.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum OptInSource {
     /// The annotation `service.kubernetes.io/topology-aware-hints`.
     TopologyAwareHints,
     /// The annotation `service.kubernetes.io/topology-mode`.
     TopologyMode,
     /// `spec.trafficDistribution`.
+    #[strum(serialize = "trafficDistribution")]
     TrafficDistribution,
     /// Any of the annotations, on the Namespace.
     Namespace,
@@ -31,14 +33,7 @@ pub enum OptInSource {
 impl OptInSource {
     /// The name used in JSON and messages.
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::TopologyAwareHints => "topology-aware-hints",
-            Self::TopologyMode => "topology-mode",
-            Self::TrafficDistribution => "trafficDistribution",
-            Self::Namespace => "namespace",
-            Self::DefaultMode => "default-mode",
-            Self::Heuristic => "heuristic",
-        }
+        self.into()
     }
 }
 
@@ -55,10 +50,7 @@ impl From<AnnotationKey> for OptInSource {
 pub(super) enum OptIn {
     Heuristic(OptInSource, Heuristic),
     /// An explicit opt-out.
-    Disabled {
-        /// Whether Kubernetes writes its own hints for a `trafficDistribution`. These hints stay.
-        kubernetes_hints: bool,
-    },
+    Disabled,
     /// The heuristic of another implementation.
     Other(Box<str>),
     /// The Service has `trafficDistribution: PreferSameZone` (or `PreferClose`), but no annotation or flag opts it in.
@@ -89,7 +81,7 @@ pub(super) fn read_under(
     namespace: Option<&NamespaceRecord>,
     settings: &Settings,
 ) -> Result<OptIn, AnnotationError> {
-    let own = by_annotation(&service.annotations, Owner::Service, service)?;
+    let own = by_annotation(&service.annotations, Owner::Service)?;
     // If the source is `Heuristic`, the Service has a `zonewise.dev/heuristic` of its own, which overrides the Namespace's.
     if let Some(OptIn::Heuristic(source, _)) = own
         && service.annotations.says_auto()
@@ -119,12 +111,12 @@ pub(super) fn read_under(
     }
 
     let inherited = match namespace {
-        Some(namespace) => by_annotation(&namespace.annotations, Owner::Namespace, service)?,
+        Some(namespace) => by_annotation(&namespace.annotations, Owner::Namespace)?,
         None => None,
     };
     match inherited {
         // The Service itself asks for Kubernetes' hints, which an opt-out of its Namespace does not undo.
-        None | Some(OptIn::Disabled { .. }) if prefers_same_zone => match switch {
+        None | Some(OptIn::Disabled) if prefers_same_zone => match switch {
             NetSwitch::On => Ok(OptIn::SafetyNet),
             NetSwitch::Unset | NetSwitch::Excluded => Ok(OptIn::LeftToKubernetes),
         },
@@ -144,15 +136,13 @@ fn by_own_key(
     if let Some((_, TopologyMode::Disabled)) = annotations.topology_mode {
         return Ok(None);
     }
-    let value = annotations.heuristic.as_ref();
-    Ok(first_set([(owner, value)])?.map(|(_, heuristic)| *heuristic))
+    Ok(value_of(owner, annotations.heuristic.as_ref())?.copied())
 }
 
 /// The opt-in or opt-out in the annotations of one object. `zonewise.dev/heuristic` comes before the topology annotation.
-pub(super) fn by_annotation(
+fn by_annotation(
     annotations: &Annotations,
     owner: Owner,
-    service: &ServiceRecord,
 ) -> Result<Option<OptIn>, AnnotationError> {
     let source = |on_service| match owner {
         Owner::Service => on_service,
@@ -177,9 +167,7 @@ pub(super) fn by_annotation(
             OptIn::Heuristic(OptInSource::Namespace, Heuristic::Overlap)
         }
         TopologyMode::Heuristic(heuristic) => OptIn::Heuristic(source((*key).into()), *heuristic),
-        TopologyMode::Disabled => OptIn::Disabled {
-            kubernetes_hints: service.traffic_distribution.is_some(),
-        },
+        TopologyMode::Disabled => OptIn::Disabled,
         TopologyMode::Other(value) => OptIn::Other(value.clone()),
     }))
 }
@@ -199,6 +187,7 @@ fn cover_empty_mode(opt_in: OptIn, switch: NetSwitch, service: &ServiceRecord) -
 mod tests {
     use super::*;
     use crate::decide::policy::effective::Policy;
+    use crate::decide::verdict::Verdict;
     use crate::settings::Mode;
 
     fn read(service: &ServiceRecord) -> OptIn {
@@ -262,19 +251,14 @@ mod tests {
 
     #[test]
     fn disabled_keeps_the_hints_of_a_traffic_distribution() {
-        let disabled = |distribution| read(&service(Some(TopologyMode::Disabled), distribution));
-        assert_eq!(
-            disabled(None),
-            OptIn::Disabled {
-                kubernetes_hints: false
-            }
-        );
-        assert_eq!(
-            disabled(Some(TrafficDistribution::SameZone)),
-            OptIn::Disabled {
-                kubernetes_hints: true
-            }
-        );
+        let verdict = |distribution| {
+            let service = service(Some(TopologyMode::Disabled), distribution);
+            assert_eq!(read(&service), OptIn::Disabled);
+            let policy = Policy::resolve("default/web", &service, None, &Settings::default());
+            policy.params.unwrap_err().verdict
+        };
+        assert_eq!(verdict(None), Verdict::Strip);
+        assert_eq!(verdict(SAME_ZONE), Verdict::Untouched);
     }
 
     const SAME_ZONE: Option<TrafficDistribution> = Some(TrafficDistribution::SameZone);
@@ -378,9 +362,7 @@ mod tests {
         let disabled = namespace(TopologyMode::Disabled);
         assert_eq!(
             read_under(NetSwitch::Unset, &plain, Some(&disabled), &settings),
-            Ok(OptIn::Disabled {
-                kubernetes_hints: false
-            })
+            Ok(OptIn::Disabled)
         );
     }
 

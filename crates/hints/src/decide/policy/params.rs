@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::opt_in::OptInSource;
-use super::precedence::{AnnotationError, Owner, first_set, read_threshold};
+use super::precedence::{AnnotationError, Owner, first_set, read_threshold, value_of};
 use crate::cluster::metadata::callers::Callers;
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::records::namespace::NamespaceRecord;
@@ -118,29 +118,21 @@ pub(super) fn merge_params(
     let own = &record.annotations;
     let inherited = namespace.map(|namespace| &namespace.annotations);
     let threshold = read_threshold(record, namespace, settings)?;
-    let weights_from = first_set([
-        (Owner::Service, own.weights_from.as_ref()),
-        (
-            Owner::Namespace,
-            inherited.and_then(|a| a.weights_from.as_ref()),
-        ),
-    ])?;
+    let inherited_source = inherited.and_then(|it| it.weights_from.as_ref());
+    let weights_from = first_set(own.weights_from.as_ref(), inherited_source)?;
 
     // The Service's `zone-weights` override its callers, which override the Namespace's `zone-weights`. An overridden
     // annotation is not read, so it may be invalid.
     let callers = if own.zone_weights.is_some() {
         None
     } else {
-        first_set([(Owner::Service, own.callers.as_ref())])?
+        value_of(Owner::Service, own.callers.as_ref())?
     };
     let inherited_weights = match inherited {
         Some(inherited) if callers.is_none() => inherited.zone_weights.as_ref(),
         _ => None,
     };
-    let zone_weights = first_set([
-        (Owner::Service, own.zone_weights.as_ref()),
-        (Owner::Namespace, inherited_weights),
-    ])?;
+    let zone_weights = first_set(own.zone_weights.as_ref(), inherited_weights)?;
 
     // Measured load never replaces the Service's own `zone-weights`. It replaces those of the Namespace only if an annotation
     // asks for it, and not because of the default in the settings.
@@ -154,7 +146,7 @@ pub(super) fn merge_params(
         heuristic,
         threshold,
         zone_weights: zone_weights.map(|(owner, weights)| (owner, weights.clone())),
-        callers: callers.map(|(_, callers)| callers.clone()),
+        callers: callers.cloned(),
         ignores_callers: false,
         names_every_zone: own.says_auto(),
         weights_from,

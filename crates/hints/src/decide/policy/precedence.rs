@@ -27,21 +27,30 @@ pub(super) struct AnnotationError {
     pub invalid: InvalidValue,
 }
 
-/// The first annotation that is set, with its owner.
-pub(super) fn first_set<T, const N: usize>(
-    values: [(Owner, Option<&ParseResult<T>>); N],
-) -> Result<Option<(Owner, &T)>, AnnotationError> {
-    let first = values
-        .into_iter()
-        .find_map(|(owner, value)| Some((owner, value?)));
-    match first {
+/// The value of an annotation of `owner`, if it is set.
+pub(super) fn value_of<T>(
+    owner: Owner,
+    annotation: Option<&ParseResult<T>>,
+) -> Result<Option<&T>, AnnotationError> {
+    match annotation {
         None => Ok(None),
-        Some((owner, Ok(value))) => Ok(Some((owner, value))),
-        Some((owner, Err(invalid))) => Err(AnnotationError {
+        Some(Ok(value)) => Ok(Some(value)),
+        Some(Err(invalid)) => Err(AnnotationError {
             owner,
             invalid: InvalidValue::clone(invalid),
         }),
     }
+}
+
+/// The Service's `own` annotation if it is set, or else the `inherited` one, with its owner.
+pub(super) fn first_set<'a, T>(
+    own: Option<&'a ParseResult<T>>,
+    inherited: Option<&'a ParseResult<T>>,
+) -> Result<Option<(Owner, &'a T)>, AnnotationError> {
+    if let Some(value) = value_of(Owner::Service, own)? {
+        return Ok(Some((Owner::Service, value)));
+    }
+    Ok(value_of(Owner::Namespace, inherited)?.map(|value| (Owner::Namespace, value)))
 }
 
 pub(super) fn invalid_annotation(service: &str, owner: Owner, invalid: &InvalidValue) -> NoPlan {
@@ -71,10 +80,7 @@ pub(super) fn read_threshold(
     settings: &Settings,
 ) -> Result<Threshold, AnnotationError> {
     let inherited = namespace.and_then(|namespace| namespace.annotations.threshold.as_ref());
-    let annotated = first_set([
-        (Owner::Service, service.annotations.threshold.as_ref()),
-        (Owner::Namespace, inherited),
-    ])?;
+    let annotated = first_set(service.annotations.threshold.as_ref(), inherited)?;
     Ok(annotated.map_or(settings.threshold, |(_, threshold)| *threshold))
 }
 
@@ -85,11 +91,8 @@ pub(super) fn invalid_mode(
     settings: &Settings,
 ) -> Option<AnnotationError> {
     let inherited = namespace.and_then(|it| it.annotations.mode.as_ref());
-    let error = first_set([(Owner::Namespace, inherited)])
-        .and(first_set([(
-            Owner::Service,
-            service.annotations.mode.as_ref(),
-        )]))
+    let error = value_of(Owner::Namespace, inherited)
+        .and(value_of(Owner::Service, service.annotations.mode.as_ref()))
         .err()?;
     if mode(service, namespace, settings) == Mode::Off {
         return None;
