@@ -30,6 +30,17 @@ struct Fault {
     is_new: bool,
 }
 
+impl Fault {
+    /// A fault that never denies a write.
+    fn warning(reason: &'static str, sentence: String) -> Self {
+        Self {
+            reason,
+            sentence,
+            is_new: false,
+        }
+    }
+}
+
 /// Why an object is not validated, as the `reason` label in metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct SkipReason(&'static str);
@@ -98,17 +109,6 @@ fn find_faults(
     }
     let slice = request.slice().ok_or(SkipReason("OtherKind"))?;
     slice::faults(request, slice, cluster, settings)
-}
-
-/// Takes a snapshot of a Service (`namespace/name`), or returns the reason to skip its validation.
-fn snapshot<'a>(
-    cluster: &'a Cluster,
-    service: &str,
-    settings: &Settings,
-) -> Result<Snapshot<'a>, SkipReason> {
-    let snapshot = Snapshot::take(cluster, Some(service));
-    check_applies(&snapshot, service, settings)?;
-    Ok(snapshot)
 }
 
 /// Returns the reason to skip the validation of the `service`, if there is one.

@@ -54,22 +54,18 @@ fn unread_keys(metadata: &Metadata<Box<str>>) -> impl Iterator<Item = Fault> {
     let sentences = keys.take(MAX_REPORTED).filter_map(misspelt);
     sentences
         .chain(labels_in_vain(metadata))
-        .map(|sentence| Fault {
-            reason: "UnknownAnnotation",
-            sentence,
-            is_new: false,
-        })
+        .map(|sentence| Fault::warning("UnknownAnnotation", sentence))
 }
 
 /// Warns about a topology mode such as `"Auto "`. It never denies a write, because the annotation is Kubernetes' own.
 pub(super) fn padded_mode(annotations: &Annotations) -> Option<Fault> {
     let (key, mode) = annotations.topology_mode.as_ref()?;
     let problem = "Kubernetes reads this value literally; remove the white space";
-    Some(Fault {
-        reason: ReasonName::OtherHeuristic.as_str(),
-        sentence: unusable(key.key(), mode.padded()?, problem),
-        is_new: false,
-    })
+    let sentence = unusable(key.key(), mode.padded()?, problem);
+    Some(Fault::warning(
+        ReasonName::OtherHeuristic.as_str(),
+        sentence,
+    ))
 }
 
 /// Warns about a heuristic that an opt-out on the same object overrides. It never denies a write, because that is one way
@@ -80,13 +76,9 @@ pub(super) fn overridden_heuristic(annotations: &Annotations) -> Option<Fault> {
     };
     annotations.heuristic.as_ref()?;
     let key = short(key.key());
-    Some(Fault {
-        reason: ReasonName::OptedOut.as_str(),
-        sentence: format!(
-            "heuristic has no effect beside {key}: Disabled; to opt in, remove {key}"
-        ),
-        is_new: false,
-    })
+    let sentence =
+        format!("heuristic has no effect beside {key}: Disabled; to opt in, remove {key}");
+    Some(Fault::warning(ReasonName::OptedOut.as_str(), sentence))
 }
 
 /// A key without its prefix, so that more of a message fits in a warning.

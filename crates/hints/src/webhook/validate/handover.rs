@@ -220,18 +220,10 @@ fn ended_borrowings(services: &[String], remedy: &str) -> Vec<Fault> {
         sentences.push(format!("this also ends the borrowing of {more}"));
     }
     sentences.push(remedy.to_owned());
-    let fault = |sentence| Fault {
-        reason: "BorrowingEnds",
-        sentence,
-        is_new: false,
-    };
+    let fault = |sentence| Fault::warning("BorrowingEnds", sentence);
     sentences.into_iter().map(fault).collect()
 }
 
 fn handed_over(sentence: String) -> Fault {
-    Fault {
-        reason: "HandedToKubernetes",
-        sentence,
-        is_new: false,
-    }
+    Fault::warning("HandedToKubernetes", sentence)
 }

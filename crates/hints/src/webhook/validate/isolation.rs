@@ -23,9 +23,5 @@ pub(super) fn without_effect(isolation: &Isolation, cluster: &Cluster) -> Option
             None
         }
     })?;
-    Some(Fault {
-        reason: "IsolationWithoutEffect",
-        sentence,
-        is_new: false,
-    })
+    Some(Fault::warning("IsolationWithoutEffect", sentence))
 }

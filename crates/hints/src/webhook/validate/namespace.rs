@@ -107,13 +107,10 @@ fn unused_spread(
         return None;
     }
     let missed = words::short_list(&missed);
-    Some(Fault {
-        reason: "UnusedSpread",
-        sentence: format!(
-            "spread has no effect while Kubernetes writes the hints; set {HEURISTIC} to Overlap on {missed}"
-        ),
-        is_new: false,
-    })
+    let sentence = format!(
+        "spread has no effect while Kubernetes writes the hints; set {HEURISTIC} to Overlap on {missed}"
+    );
+    Some(Fault::warning("UnusedSpread", sentence))
 }
 
 /// Warns if a write makes zonewise hint so many Services that the rewrites pass their limit. Without a plan, each of their
@@ -162,10 +159,7 @@ fn too_many_rewrites(
     let [cause, delay] = rewrite_warning(present.slices.saturating_add(added))?;
     let remedy =
         "Opt in only the Services that gain most; see docs/troubleshooting.md#check-rewrites";
-    Some([cause, delay, remedy.to_owned()].map(|sentence| Fault {
-        reason: "TooManyRewrites",
-        sentence,
-        // Such an opt-in is valid, so it is never denied.
-        is_new: false,
-    }))
+    // Such an opt-in is valid, so it is never denied.
+    let fault = |sentence| Fault::warning("TooManyRewrites", sentence);
+    Some([cause, delay, remedy.to_owned()].map(fault))
 }

@@ -85,11 +85,8 @@ fn faults_while_off(name: &str, [new, old]: [&Snapshot<'_>; 2], settings: &Setti
     }
     let mut faults = handover::of_service(name, [new, old], settings);
     if new.annotations().valid_spread() > old.annotations().valid_spread() {
-        faults.push(Fault {
-            reason: ReasonName::ModeOff.as_str(),
-            sentence: format!("spread has no effect in mode Off; remove {MODE}"),
-            is_new: false,
-        });
+        let sentence = format!("spread has no effect in mode Off; remove {MODE}");
+        faults.push(Fault::warning(ReasonName::ModeOff.as_str(), sentence));
     }
     faults
 }
@@ -110,11 +107,8 @@ fn caller_faults(counts: &CallerCounts, service: &str) -> impl Iterator<Item = F
         if caller == service || problem == CallerProblem::NoReadyEndpoints {
             return None;
         }
-        Some(Fault {
-            reason: "UnknownCaller",
-            sentence: format!("caller {caller} {}", problem.message()),
-            is_new: false,
-        })
+        let sentence = format!("caller {caller} {}", problem.message());
+        Some(Fault::warning("UnknownCaller", sentence))
     })
 }
 
@@ -130,13 +124,10 @@ fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
     let (key, value) = OptInChange::OVERLAP.values(service).into_iter().next()?;
     let value = value?;
     let key = short(key);
-    Some(Fault {
-        reason: "UnusedSpread",
-        sentence: format!(
-            "a spread below 100% has no effect with the heuristic {heuristic}; set {key} to {value}"
-        ),
-        is_new: false,
-    })
+    let sentence = format!(
+        "a spread below 100% has no effect with the heuristic {heuristic}; set {key} to {value}"
+    );
+    Some(Fault::warning("UnusedSpread", sentence))
 }
 
 /// Warns if the safety net can't protect a Service that it covers, or does not cover one that asks
@@ -155,11 +146,7 @@ fn without_safety_net(snapshot: &Snapshot<'_>, cover: Option<Cover>) -> Option<F
     } else {
         "safety-net has no effect beside the heuristic or topology-mode of the Service or its Namespace".to_owned()
     };
-    Some(Fault {
-        reason: "NoSafetyNet",
-        sentence,
-        is_new: false,
-    })
+    Some(Fault::warning("NoSafetyNet", sentence))
 }
 
 /// Warns about each of zonewise's parameters on a Service that keeps the hints of its `trafficDistribution`.
@@ -188,13 +175,9 @@ fn unused_parameters(
         };
         if !has_effect && value(metadata, key).is_some() {
             let key = short(key);
-            faults.push(Fault {
-                reason: reason.as_str(),
-                sentence: format!(
-                    "{key} has no effect while Kubernetes writes the hints; {remedy}"
-                ),
-                is_new: false,
-            });
+            let sentence =
+                format!("{key} has no effect while Kubernetes writes the hints; {remedy}");
+            faults.push(Fault::warning(reason.as_str(), sentence));
         }
     }
     faults
@@ -224,11 +207,7 @@ fn decision_fault(result: &ServiceDecision, opts_in: bool) -> Option<Fault> {
         Verdict::Untouched if opts_in => format!("no hints: {}", message(reason)),
         Verdict::Untouched | Verdict::Hints => return None,
     };
-    Some(Fault {
-        reason: reason.as_str(),
-        sentence,
-        is_new: false,
-    })
+    Some(Fault::warning(reason.as_str(), sentence))
 }
 
 /// `None` unless the `reason` is an invalid annotation.
@@ -247,11 +226,7 @@ fn invalid_fault(reason: &Reason) -> Option<Fault> {
     if *kind == "Namespace" {
         sentence = format!("Namespace {name}: {sentence}");
     }
-    Some(Fault {
-        reason: reason.as_str(),
-        sentence,
-        is_new: false,
-    })
+    Some(Fault::warning(reason.as_str(), sentence))
 }
 
 fn message(reason: &Reason) -> String {

@@ -1,11 +1,12 @@
 //! Validates the hints of a slice after mutation.
 
-use super::{Fault, SkipReason, snapshot};
+use super::{Fault, SkipReason, check_applies};
 use crate::cluster::metadata::weights::StoredWeights;
 use crate::cluster::parse::loose::{Loose, Text};
 use crate::cluster::parse::wire::EndpointSlice;
 use crate::cluster::records::slice::{self, AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
+use crate::decide::Snapshot;
 use crate::decide::pipeline::validation::{HintFault, validate_hints};
 use crate::decide::policy::Policy;
 use crate::decide::policy::effective::params_for;
@@ -23,8 +24,10 @@ pub(super) fn faults(
 ) -> Result<Vec<Fault>, SkipReason> {
     let not_opted_in = SkipReason(ReasonName::NotOptedIn.as_str());
     let service = slice::service_in(request.namespace(), object).ok_or(not_opted_in)?;
+    let cached = Snapshot::take(cluster, Some(&service));
+    check_applies(&cached, &service, settings)?;
     // The cache can lag behind the API server, so either version of the slice may have newer weights.
-    let snapshot = snapshot(cluster, &service, settings)?
+    let snapshot = cached
         .with_weights(StoredWeights::read(object))
         .with_weights(request.stored().and_then(StoredWeights::read));
     if params_for(&snapshot, &service, settings).is_none() {
