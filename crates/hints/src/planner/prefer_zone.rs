@@ -3,6 +3,7 @@
 
 use super::allocation::neediest_zones;
 use super::auto::Origin;
+use super::counts::count;
 use super::zone_set::ZoneSet;
 
 /// Hints each endpoint for its own zone. Takes each endpoint's origin and current hint.
@@ -18,10 +19,7 @@ pub fn hints(
         Origin::Uncounted => hint,
     };
     let zones: Vec<Option<u16>> = endpoints.into_iter().map(zone).collect();
-    let mut serving = vec![0_u32; weights.len()];
-    for zone in zones.iter().flatten() {
-        serving[usize::from(*zone)] += 1;
-    }
+    let serving = count(zones.iter().flatten().copied(), weights.len());
 
     // Most Services have no endpoint in a zone without weight, so the order is built on first use.
     let mut neediest = None;

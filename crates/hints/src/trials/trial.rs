@@ -13,13 +13,13 @@ use crate::cluster::records::slice::{Address, EndpointRecord, HintSet, Readiness
 use crate::decide::input::endpoint_set::duplicate_rank;
 use crate::decide::input::same_zone::with_kubernetes_hints;
 use crate::decide::input::siblings::is_ignored;
-use crate::decide::input::snapshot::EndpointZone;
 use crate::decide::input::traffic::by_port;
 use crate::decide::input::{callers, ports, traffic};
 use crate::decide::pipeline::service;
 use crate::decide::policy::{PlanParams, Policy};
 use crate::decide::{Decision, Snapshot, Verdict};
 use crate::planner::allocation::Threshold;
+use crate::planner::counts::count;
 use crate::planner::heuristic::Heuristic;
 use crate::planner::keep::Quality;
 use crate::settings::Settings;
@@ -55,7 +55,7 @@ impl<'a> Trial<'a> {
             snapshot,
             name,
             settings,
-            service: ServiceRecord::clone(snapshot.service()?.service.as_deref()?),
+            service: snapshot.record()?.clone(),
             slices: Vec::new(),
             port_sets: Vec::new(),
             added: 0,
@@ -204,10 +204,7 @@ impl<'a> Trial<'a> {
         for slice in &mut changed.slices {
             let zones = (0..=u16::MAX).zip(pods);
             let zones = zones.flat_map(|(zone, &count)| std::iter::repeat_n(zone, count as usize));
-            let ready = slice
-                .endpoints
-                .iter()
-                .filter(|endpoint| endpoint.is_ready());
+            let ready = slice.ready();
             // A moved pod has no node, because its old node is in its old zone.
             let moved = ready.zip(zones).map(|(endpoint, zone)| EndpointRecord {
                 zone: Some(self.snapshot.capacity().zone_hash(zone)),
@@ -267,23 +264,15 @@ impl<'a> Trial<'a> {
         let [slice] = self.slices.as_slice() else {
             return None;
         };
-        let ready = slice
-            .endpoints
-            .iter()
-            .filter(|endpoint| endpoint.is_ready());
-        u32::try_from(ready.count()).ok()
+        u32::try_from(slice.ready().count()).ok()
     }
 
     /// Ready endpoints of a slice by zone.
     pub fn ready_in_zones(&self, slice: &SliceRecord) -> Vec<u32> {
-        let mut ready = vec![0; self.snapshot.capacity().capacity.zones.len()];
-        let endpoints = slice.endpoints.iter();
-        for endpoint in endpoints.filter(|endpoint| endpoint.is_ready()) {
-            if let EndpointZone::Counted(zone) = self.snapshot.zone_of(endpoint) {
-                ready[usize::from(zone)] += 1;
-            }
-        }
-        ready
+        let zones = slice
+            .ready()
+            .filter_map(|it| self.snapshot.zone_of(it).counted());
+        count(zones, self.snapshot.capacity().capacity.zones.len())
     }
 
     /// The overload and in-zone share on the worst port, once the hints stop changing; `None` unless they do and every

@@ -306,16 +306,6 @@ impl Annotations {
 
     /// The invalid annotations of a Service, including those that do not affect its decision.
     pub fn errors(&self) -> impl Iterator<Item = InvalidValue> {
-        self.all_errors()
-    }
-
-    /// The invalid annotations of a Namespace.
-    pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> {
-        self.all_errors()
-            .filter(|invalid| ![CALLERS, CPU_CAPACITY].contains(&invalid.key))
-    }
-
-    fn all_errors(&self) -> impl Iterator<Item = InvalidValue> {
         let errors = [
             self.unknown_heuristic(),
             error(self.heuristic.as_ref()),
@@ -331,6 +321,12 @@ impl Annotations {
             error(self.has_threads.as_ref()),
         ];
         errors.into_iter().flatten()
+    }
+
+    /// The invalid annotations of a Namespace.
+    pub fn errors_on_namespace(&self) -> impl Iterator<Item = InvalidValue> {
+        self.errors()
+            .filter(|invalid| ![CALLERS, CPU_CAPACITY].contains(&invalid.key))
     }
 
     /// An error if the topology mode starts with [`OWN_PREFIX`] but is not a known heuristic.

@@ -233,7 +233,7 @@ pub trait Wire: Field {
     /// API group, empty for the core group.
     const GROUP: &'static str;
     /// API version within the group.
-    const VERSION: &'static str = "v1";
+    const VERSION: &'static str;
     /// The kind, such as `Node`.
     const KIND: &'static str;
     /// The plural resource name, used in URLs and metrics.
@@ -257,11 +257,12 @@ pub trait Wire: Field {
     }
 }
 
-macro_rules! watched {
-    ($($kind:ident: $group:literal, $plural:literal;)*) => {$(
+macro_rules! kinds {
+    ($($kind:ident: $group:literal, $version:literal, $plural:literal;)*) => {$(
         impl<T: WireText> Wire for $kind<T> {
             type Text = T;
             const GROUP: &'static str = $group;
+            const VERSION: &'static str = $version;
             const KIND: &'static str = stringify!($kind);
             const PLURAL: &'static str = $plural;
 
@@ -272,24 +273,13 @@ macro_rules! watched {
     )*};
 }
 
-watched!(
-    Node: "", "nodes";
-    Namespace: "", "namespaces";
-    Service: "", "services";
-    EndpointSlice: "discovery.k8s.io", "endpointslices";
+kinds!(
+    Node: "", "v1", "nodes";
+    Namespace: "", "v1", "namespaces";
+    Service: "", "v1", "services";
+    EndpointSlice: "discovery.k8s.io", "v1", "endpointslices";
+    PodMetrics: "metrics.k8s.io", "v1beta1", "pods";
 );
-
-impl<T: WireText> Wire for PodMetrics<T> {
-    type Text = T;
-    const GROUP: &'static str = "metrics.k8s.io";
-    const VERSION: &'static str = "v1beta1";
-    const KIND: &'static str = "PodMetrics";
-    const PLURAL: &'static str = "pods";
-
-    fn metadata(&self) -> Option<&Metadata<T>> {
-        self.metadata.get()
-    }
-}
 
 impl<T: WireText> EndpointSlice<T> {
     /// The endpoints, skipping items that are not JSON objects.

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::node::NodeRecord;
 use super::service::{ServiceRecord, TrafficDistribution};
-use super::slice::{AddressType, EndpointRecord, Manager, SliceRecord};
+use super::slice::{AddressType, Manager, SliceRecord};
 use super::slices::Slices;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::planner::capacity::Cpu;
@@ -117,7 +117,8 @@ fn rewritten_with_auto<'a>(
     for address_type in [AddressType::Ipv4, AddressType::Ipv6] {
         let family = || managed(slices).filter(|slice| slice.address_type == address_type);
         // Without an allocation, the controller removes all hints.
-        let Some(mut left) = capacity.allocation(family().flat_map(ready).count()) else {
+        let Some(mut left) = capacity.allocation(family().flat_map(SliceRecord::ready).count())
+        else {
             rewritten.extend(family().filter(|slice| has_hints(slice)));
             continue;
         };
@@ -135,7 +136,7 @@ fn rewritten_with_auto<'a>(
         }
 
         // The controller can't hint an endpoint without a zone, and then removes the hints of all slices.
-        let mut to_hint = refused.iter().copied().flat_map(ready);
+        let mut to_hint = refused.iter().copied().flat_map(SliceRecord::ready);
         if to_hint.any(|endpoint| endpoint.zone.is_none()) {
             rewritten.extend(kept.into_iter().filter(|slice| has_hints(slice)));
         }
@@ -147,7 +148,7 @@ fn rewritten_with_auto<'a>(
 /// What is `left` of the allocation after the slice's hints. `None` if they do not fit, or a ready endpoint has none.
 fn remainder_after(slice: &SliceRecord, left: &HintCounts) -> Option<HintCounts> {
     let mut remainder = left.clone();
-    for endpoint in ready(slice) {
+    for endpoint in slice.ready() {
         let zones = endpoint.hints.zones();
         if zones.is_empty() {
             return None;
@@ -188,13 +189,6 @@ pub fn managed(slices: &Slices) -> impl Iterator<Item = &SliceRecord> {
     slices.filter(|slice| slice.manager == Manager::EndpointSliceController)
 }
 
-fn ready(slice: &SliceRecord) -> impl Iterator<Item = &EndpointRecord> {
-    slice
-        .endpoints
-        .iter()
-        .filter(|endpoint| endpoint.is_ready())
-}
-
 /// The rewrites of one Service, small enough to keep for each.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ServiceRewrites {
@@ -226,7 +220,7 @@ impl ServiceRewrites {
         let count = rewritten(service, slices, capacity).len();
         // `Auto` would add hints for a zone that none names yet.
         let is_named = |zone: &NameHash| {
-            let mut endpoints = managed(slices).flat_map(ready);
+            let mut endpoints = managed(slices).flat_map(SliceRecord::ready);
             endpoints.any(|endpoint| endpoint.hints.zones().contains(zone))
         };
         Self {

@@ -333,6 +333,11 @@ impl SliceRecord {
         slice
     }
 
+    /// The endpoints that kube-proxy counts as ready.
+    pub(crate) fn ready(&self) -> impl Iterator<Item = &EndpointRecord> {
+        self.endpoints.iter().filter(|endpoint| endpoint.is_ready())
+    }
+
     /// Whether any endpoint, ready or not, is hinted for a zone.
     pub fn has_zone_hints(&self) -> bool {
         self.endpoints

@@ -17,11 +17,7 @@ pub(super) fn spread(
 ) -> CallerSpread {
     let mut ready = Vec::new();
     for slice in slices.iter() {
-        let endpoints = slice
-            .endpoints
-            .iter()
-            .filter(|endpoint| endpoint.is_ready());
-        for endpoint in endpoints {
+        for endpoint in slice.ready() {
             ready.push((
                 slice.address_type,
                 endpoint.address,

@@ -53,14 +53,9 @@ impl MeasuredCapacity {
             hashes,
             weights: capacity.weights().into(),
             by_hash,
-            node_regions: HashMap::new(),
-            facts: NodeFacts::default(),
-            all_zones: None,
-            ready_zones: Vec::new(),
-            zones_without_nodes: HashSet::new(),
-            isolation: Isolation::default(),
             frozen,
             capacity,
+            ..Self::default()
         }
     }
 
@@ -124,6 +119,26 @@ impl MeasuredCapacity {
     pub(crate) fn hint_set(&self, zones: &ZoneSet) -> HintSet {
         let numbers = zones.zones().iter();
         numbers.map(|zone| self.zone_hash(*zone)).collect()
+    }
+
+    /// The reverse of [`Self::hint_set`]. It drops the zones that have no number.
+    pub(crate) fn zone_set(&self, hints: &HintSet) -> ZoneSet {
+        let zones = hints.zones().iter();
+        zones.filter_map(|zone| self.zone_number(*zone)).collect()
+    }
+
+    /// The first zone with counted nodes that none of the `hints` names.
+    pub(crate) fn unnamed_zone<'a>(
+        &self,
+        hints: impl Iterator<Item = &'a HintSet>,
+    ) -> Option<usize> {
+        let zones = &self.capacity.zones;
+        let mut is_named = vec![false; zones.len()];
+        let named = hints.flat_map(HintSet::zones);
+        for zone in named.filter_map(|zone| self.zone_number(*zone)) {
+            is_named[usize::from(zone)] = true;
+        }
+        (0..zones.len()).find(|&zone| !is_named[zone] && zones[zone].nodes > 0)
     }
 
     /// The zone's number, which is its index in `capacity.zones`. `None` if none of its nodes counts toward capacity.

@@ -138,8 +138,7 @@ impl ServiceState {
                 .slices
                 .iter()
                 .filter(|it| it.address_type == address_type);
-            let endpoints = slices.flat_map(|it| &it.endpoints);
-            endpoints.filter(|it| it.is_ready()).count()
+            slices.flat_map(|it| it.ready()).count()
         };
         count(AddressType::Ipv4).max(count(AddressType::Ipv6))
     }

@@ -9,6 +9,7 @@ use super::pod_signs::PodSign;
 use super::threads::PINNED;
 use super::utilization::Basis;
 use crate::cluster::parse::name_hash::NameHash;
+use crate::cluster::parse::value::items;
 use crate::planner::quantity::parse_cores;
 
 /// An idle container can use so many cores, so a smaller request says nothing about its headroom.
@@ -154,12 +155,12 @@ impl PodResources {
     /// Reads a `v1` Pod. A figure that is absent, malformed or zero is unknown.
     pub fn read(pod: &Value) -> Self {
         let (spec, status) = (&pod["spec"], &pod["status"]);
-        let sidecars = list(&spec["initContainers"]).filter(|it| it["restartPolicy"] == "Always");
+        let sidecars = items(&spec["initContainers"]).filter(|it| it["restartPolicy"] == "Always");
         let mut all = Vec::new();
-        for container in list(&spec["containers"]).chain(sidecars) {
+        for container in items(&spec["containers"]).chain(sidecars) {
             let name = &container["name"];
             let mut statuses =
-                list(&status["containerStatuses"]).chain(list(&status["initContainerStatuses"]));
+                items(&status["containerStatuses"]).chain(items(&status["initContainerStatuses"]));
             let status = statuses.find(|it| it["name"] == *name);
             let figures = Figures::read(container, status.unwrap_or(&Value::Null));
             all.push((NameHash::of(name.as_str().unwrap_or_default()), figures));
@@ -280,10 +281,6 @@ impl PodResources {
             .find(|(name, ..)| *name == container)?;
         Some((*size, *basis))
     }
-}
-
-fn list(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
 }
 
 fn cores(resources: &Value) -> Option<f64> {

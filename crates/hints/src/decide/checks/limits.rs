@@ -122,15 +122,8 @@ pub(in crate::decide) fn serves_unready_zones(
 
 /// A zone with capacity, even without weight, that no stored hint on `port` names although kube-proxy follows them.
 pub(in crate::decide) fn unnamed_zone(merged: &Merged<'_>, port: &Port<'_>) -> Option<usize> {
-    let measured = merged.snapshot.capacity();
-    let zones = &measured.capacity.zones;
-    let mut is_named = vec![false; zones.len()];
     let hints = overloaded::followed_hints(merged, port, None)?;
-    let named = hints.iter().flat_map(|hints| hints.zones());
-    for zone in named.filter_map(|zone| measured.zone_number(*zone)) {
-        is_named[usize::from(zone)] = true;
-    }
-    (0..zones.len()).find(|&zone| !is_named[zone] && zones[zone].nodes > 0)
+    merged.snapshot.capacity().unnamed_zone(hints.into_iter())
 }
 
 /// `serving` has an item for each endpoint behind `port`.

@@ -144,10 +144,7 @@ impl ServedZones {
     /// Picks the hint for an unready endpoint, using only served zones. Tries its `stored` hint, then its own zone,
     /// then the busiest zone. Returns `None` if no zone is served.
     pub fn hint(&self, stored: ZoneSet, own: EndpointZone) -> Option<ZoneSet> {
-        let own = match own {
-            EndpointZone::Counted(zone) => ZoneSet::one(zone),
-            EndpointZone::NoCapacity | EndpointZone::Unknown => ZoneSet::EMPTY,
-        };
+        let own = ZoneSet::from(own.counted());
         for choice in [stored, own] {
             let served = self.filter(choice);
             if !served.is_empty() {

@@ -95,12 +95,7 @@ fn own_zone(merged: &Merged<'_>, member: usize) -> Option<NameHash> {
 /// It takes no new connections, so no write of another slice waits for its repair.
 fn lent_unready(merged: &Merged<'_>) -> Option<Address> {
     let capacity = merged.snapshot.capacity();
-    let numbers = |hint: &HintSet| -> ZoneSet {
-        let zones = hint.zones().iter();
-        zones
-            .filter_map(|zone| capacity.zone_number(*zone))
-            .collect()
-    };
+    let numbers = |hint: &HintSet| capacity.zone_set(hint);
     let members = 0..merged.set.members().len();
     let stored = members.map(|member| numbers(merged.stored(Backend::behind_all(member), None)));
     let stored: Vec<ZoneSet> = stored.collect();

@@ -71,9 +71,7 @@ impl<'a> DeadPods<'a> {
 
     fn ready(&self) -> impl Iterator<Item = &'a EndpointRecord> {
         let routed = self.slices.iter().filter(|slice| !slice.ports.is_empty());
-        routed
-            .flat_map(|it| &it.endpoints)
-            .filter(|it| it.is_ready())
+        routed.copied().flat_map(SliceRecord::ready)
     }
 
     #[inline]
@@ -183,13 +181,7 @@ impl<'a> DeadPods<'a> {
 
     /// Whether no live endpoint names a zone that still has nodes.
     pub(super) fn strands_a_zone(&self) -> bool {
-        let capacity = self.snapshot.capacity();
-        let mut is_named = vec![false; capacity.weights.len()];
-        let named = self.alive().flat_map(|endpoint| endpoint.hints.zones());
-        for zone in named.filter_map(|zone| capacity.zone_number(*zone)) {
-            is_named[usize::from(zone)] = true;
-        }
-        let mut zones = capacity.capacity.zones.iter().zip(is_named);
-        zones.any(|(zone, is_named)| zone.nodes > 0 && !is_named)
+        let hints = self.alive().map(|endpoint| &endpoint.hints);
+        self.snapshot.capacity().unnamed_zone(hints).is_some()
     }
 }

@@ -150,6 +150,5 @@ fn redistributed(slices: &[SliceRecord], zones: &[(NameHash, u64)]) -> Option<Ve
 }
 
 fn ready(slices: &[SliceRecord]) -> impl Iterator<Item = &EndpointRecord> {
-    let endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
-    endpoints.filter(|endpoint| endpoint.is_ready())
+    slices.iter().flat_map(SliceRecord::ready)
 }

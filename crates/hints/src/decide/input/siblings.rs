@@ -44,17 +44,11 @@ pub(in crate::decide) fn has_partial_hints(state: &ServiceState, settings: &Sett
     let mut hinted = BTreeSet::new();
     let mut unhinted = BTreeSet::new();
     for slice in state.slices.iter().filter(|it| !is_ignored(it, settings)) {
-        let ready = || {
-            slice
-                .endpoints
-                .iter()
-                .filter(|endpoint| endpoint.is_ready())
-        };
         let ports = || slice.ports.iter().map(|port| (slice.address_type, port));
-        if ready().any(|endpoint| endpoint.hints != HintSet::Empty) {
+        if slice.ready().any(|it| it.hints != HintSet::Empty) {
             hinted.extend(ports());
         }
-        if ready().any(|endpoint| endpoint.hints == HintSet::Empty) {
+        if slice.ready().any(|it| it.hints == HintSet::Empty) {
             unhinted.extend(ports());
         }
     }

@@ -107,8 +107,7 @@ impl<'a> Snapshot<'a> {
     pub fn without_fixed_spread(&self) -> Self {
         let mut namespace = self.namespace().cloned().unwrap_or_default();
         namespace.annotations.spread = None;
-        let known = self.service().and_then(|it| it.service.as_deref());
-        let mut service = known.cloned().unwrap_or_default();
+        let mut service = self.record().cloned().unwrap_or_default();
         service.annotations.spread = None;
         self.with_namespace(namespace).with_service(service)
     }
@@ -173,6 +172,11 @@ impl<'a> Snapshot<'a> {
     /// The Service and its slices; `None` if the cache has neither.
     pub fn service(&self) -> Option<&Arc<ServiceState>> {
         self.service.as_ref()
+    }
+
+    /// `None` if the Service does not exist.
+    pub(crate) fn record(&self) -> Option<&ServiceRecord> {
+        self.service()?.service.as_deref()
     }
 
     /// The Service's slices of all address types.

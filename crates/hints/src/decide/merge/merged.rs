@@ -78,8 +78,7 @@ impl<'a> Merged<'a> {
 
     /// Whether the Service says `topology-mode: zonewise.dev/Overlap`, which some data planes read like `Auto`.
     fn says_overlap(&self) -> bool {
-        let service = self.snapshot.service().and_then(|it| it.service.as_deref());
-        let mode = service.and_then(|it| it.annotations.topology_mode.as_ref());
+        let mode = &self.snapshot.annotations().topology_mode;
         matches!(mode, Some((_, TopologyMode::Heuristic(Heuristic::Overlap))))
     }
 

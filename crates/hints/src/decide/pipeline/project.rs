@@ -180,10 +180,7 @@ fn if_safe_by(
     let slices = [&[&written], &merged.slices[1..]].concat();
 
     // A repair copies the hint of a duplicate, which may name no zone with traffic.
-    let mut ready = written
-        .endpoints
-        .iter()
-        .filter(|endpoint| endpoint.is_ready());
+    let mut ready = written.ready();
     let is_complete =
         written.ports.is_empty() || ready.all(|endpoint| !endpoint.hints.zones().is_empty());
     let write = Write::Slice(SENT, plan);

@@ -141,8 +141,7 @@ fn starts(
 }
 
 fn cached<'a>(snapshot: &'a Snapshot<'_>) -> impl Iterator<Item = &'a SliceRecord> {
-    let state = snapshot.service().into_iter();
-    state.flat_map(|state| state.slices.iter().map(|slice| &**slice))
+    snapshot.slices().map(|slice| &**slice)
 }
 
 /// Whether the load loop has stored a value, and one of `slices` has hints that must be zonewise's.
@@ -156,7 +155,7 @@ fn has_started<'a>(
     if snapshot.weights.is_none() || has_void_value(snapshot, name, settings) {
         return false;
     }
-    let service = snapshot.service().and_then(|it| it.service.as_deref());
+    let service = snapshot.record();
     let mut slices = slices.filter(|it| !is_ignored(it, settings));
     if service.is_some_and(|it| it.traffic_distribution.is_some()) {
         return slices.any(lends);

@@ -93,8 +93,7 @@ pub(super) fn zones_without_pods(snapshot: &Snapshot<'_>, slices: &[&SliceRecord
 }
 
 fn ready_endpoints<'a>(slices: &[&'a SliceRecord]) -> impl Iterator<Item = &'a EndpointRecord> {
-    let endpoints = slices.iter().flat_map(|it| &it.endpoints);
-    endpoints.filter(|it| it.is_ready())
+    slices.iter().copied().flat_map(SliceRecord::ready)
 }
 
 /// Whether there are ready endpoints both inside and outside the isolated zones.

@@ -26,8 +26,7 @@ pub fn decide_service(
     service: &str,
     settings: &Settings,
 ) -> Vec<ServiceDecision> {
-    let slices = snapshot.service().map(|state| state.slices.iter());
-    let slices = slices.into_iter().flatten().map(|slice| &**slice);
+    let slices = snapshot.slices().map(|slice| &**slice);
     // kube-proxy ignores a slice without ports. A malformed slice stays, because it prevents a decision for its siblings too.
     let included =
         slices.filter(|slice| !slice.ports.is_empty() || slice.malformed_field.is_some());
@@ -38,7 +37,7 @@ pub fn decide_service(
     let empty = snapshot.with_slices(Vec::new());
     let decide_on = |slice: &SliceRecord| ServiceDecision {
         decision: decide_stored(&empty, Some(service), slice, settings),
-        ready: slice.endpoints.iter().filter(|e| e.is_ready()).count(),
+        ready: slice.ready().count(),
     };
     if included.is_empty() {
         return vec![decide_on(&joined(AddressType::Ipv4, &[]))];

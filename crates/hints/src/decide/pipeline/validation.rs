@@ -59,15 +59,11 @@ pub fn validate_hints(
     if slice.malformed_field.is_some() {
         return Vec::new();
     }
-    let ready = slice
-        .endpoints
-        .iter()
-        .filter(|endpoint| endpoint.is_ready());
-    let unhinted = ready
-        .clone()
+    let unhinted = slice
+        .ready()
         .filter(|endpoint| endpoint.hints == HintSet::Empty)
         .count();
-    let ready = ready.count();
+    let ready = slice.ready().count();
     let partial = HintFault::Partial { unhinted, ready };
 
     let not_ready = not_ready_alone(snapshot, slice, settings);
@@ -122,7 +118,7 @@ fn not_ready_alone(
     find_hint(slice, |endpoint, _| !endpoint.is_ready())?;
 
     let slices = with_siblings(snapshot.service()?, slice, settings).into_iter();
-    let ready = slices.flat_map(|slice| slice.endpoints.iter().filter(|e| e.is_ready()));
+    let ready = slices.flat_map(SliceRecord::ready);
     let served = ready.flat_map(|endpoint| endpoint.hints.zones());
     let served: HashSet<&NameHash> = served.collect();
     let is_alone =

@@ -103,8 +103,7 @@ impl<'a> Isolated<'a> {
     pub fn entered_zone(&self, port: &Port<'_>) -> Option<u16> {
         let merged = self.split.merged;
         let capacity = merged.snapshot.capacity();
-        let number = |zone: &NameHash| capacity.zone_number(*zone);
-        let zone_set = |hints: &HintSet| hints.zones().iter().filter_map(number).collect();
+        let zone_set = |hints: &HintSet| capacity.zone_set(hints);
         let stored: Vec<ZoneSet> = match followed_hints(merged, port, None) {
             Some(hints) => hints.into_iter().map(zone_set).collect(),
             None => vec![ZoneSet::EMPTY; port.members.len()],
@@ -130,13 +129,11 @@ impl<'a> Split<'a> {
         if capacity.isolation.is_empty() && merged.zones.unlent.is_none() {
             return None;
         }
-        let zones = &capacity.capacity.zones;
-        let mut is_closed = vec![false; zones.len()];
+        let mut is_closed = vec![false; capacity.capacity.zones.len()];
         let members = merged.set.members().iter();
         for zone in members.filter_map(|member| member.zone.counted()) {
             let is_unlent = merged.zones.unlent == Some(zone);
-            let zone = usize::from(zone);
-            is_closed[zone] = is_unlent || capacity.isolation.until(&zones[zone].name).is_some();
+            is_closed[usize::from(zone)] = is_unlent || capacity.is_isolated(zone);
         }
 
         let split = Self { merged, is_closed };

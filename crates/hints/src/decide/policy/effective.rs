@@ -89,11 +89,7 @@ impl Policy {
     /// An unknown Service is treated as one without annotations.
     pub fn of(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Self {
         let unknown = ServiceRecord::default();
-        let known = snapshot
-            .service
-            .as_deref()
-            .and_then(|state| state.service.as_deref());
-        let service = known.unwrap_or(&unknown);
+        let service = snapshot.record().unwrap_or(&unknown);
         let policy = NetSwitch::of(snapshot)
             .policy(name, service, snapshot.namespace(), settings)
             .with_own_distribution(snapshot, service, settings)
@@ -348,12 +344,12 @@ impl Cover {
 
 /// The plan parameters of the Service `name` (`namespace/name`); `None` if it is unknown or its policy allows no plan.
 pub fn params_for(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<PlanParams> {
-    snapshot.service()?.service.as_ref()?;
+    snapshot.record()?;
     Policy::of(snapshot, name, settings).params()
 }
 
 fn has_invalid_mode(snapshot: &Snapshot<'_>, settings: &Settings) -> bool {
     let unknown = ServiceRecord::default();
-    let service = snapshot.service().and_then(|it| it.service.as_deref());
-    invalid_mode(service.unwrap_or(&unknown), snapshot.namespace(), settings).is_some()
+    let service = snapshot.record().unwrap_or(&unknown);
+    invalid_mode(service, snapshot.namespace(), settings).is_some()
 }

@@ -75,7 +75,7 @@ fn known_weights(snapshot: &Snapshot<'_>) -> Option<ZoneWeights> {
     {
         return Some(stored.zones().collect());
     }
-    let own = &snapshot.service()?.service.as_deref()?.annotations;
+    let own = &snapshot.record()?.annotations;
     let inherited = snapshot.namespace().map(|it| &it.annotations);
     let mut all = std::iter::once(own).chain(inherited);
     let weights = all.find_map(|it| it.zone_weights.as_ref()?.as_ref().ok())?;
@@ -88,10 +88,9 @@ pub(super) fn default_params(
     snapshot: &Snapshot<'_>,
     settings: &Settings,
 ) -> PlanParams {
-    let service = snapshot.service().and_then(|it| it.service.as_deref());
     // The slices must keep what the load loop has learned, for the time after the correction.
     // The counts of callers must not pass for that.
-    let has_callers = service.is_some_and(|it| it.annotations.callers.is_some());
+    let has_callers = snapshot.annotations().callers.is_some();
     let weights_from = match &snapshot.weights {
         Some(stored) if stored.is_learned() || !has_callers => WeightsFrom::Load,
         _ => WeightsFrom::Capacity,
@@ -103,7 +102,7 @@ pub(super) fn default_params(
         zone_weights: None,
         callers: None,
         ignores_callers: false,
-        names_every_zone: service.is_some_and(|it| it.annotations.says_auto()),
+        names_every_zone: snapshot.annotations().says_auto(),
         weights_from,
         stands_in: false,
     }

@@ -59,8 +59,7 @@ impl CoverGap {
         if matches!(own.callers, Some(Ok(_))) {
             return Some(Self::Callers);
         }
-        let namespace = snapshot.namespace();
-        let inherited = namespace.and_then(|it| it.annotations.weights_from.as_ref());
+        let inherited = &snapshot.inherited().weights_from;
         let mut valid = own.weights_from.iter().chain(inherited).flatten();
         if valid.next() == Some(&WeightsFrom::Capacity) {
             return Some(Self::WeightsFromCapacity);

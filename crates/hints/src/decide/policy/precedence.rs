@@ -69,7 +69,7 @@ pub(super) fn invalid_annotation(service: &str, owner: Owner, invalid: &InvalidV
 
 /// The threshold from the annotations or the settings, whatever the load loop has stored.
 pub fn configured_threshold(snapshot: &Snapshot<'_>, settings: &Settings) -> Threshold {
-    let service = snapshot.service().and_then(|it| it.service.as_deref());
+    let service = snapshot.record();
     let read = |service| read_threshold(service, snapshot.namespace(), settings).ok();
     service.and_then(read).unwrap_or(settings.threshold)
 }

@@ -39,10 +39,7 @@ impl SliceWrite {
         stored: &SliceRecord,
         left_behind: bool,
     ) -> Option<Self> {
-        let service = snapshot
-            .service()
-            .and_then(|state| state.service.as_deref());
-        if let Some(strip) = strip_stale(service, decision, stored, left_behind) {
+        if let Some(strip) = strip_stale(snapshot.record(), decision, stored, left_behind) {
             return Some(Self::Remove(strip));
         }
         // Writing the weights also resubmits the slice, so it comes before a plain resubmit. With `Kept`, no decision is

@@ -1,7 +1,7 @@
 //! Why an inherited Overlap skips a Service.
 
 use serde::Serialize;
-use strum::{EnumString, IntoStaticStr, VariantArray};
+use strum::{EnumString, IntoStaticStr};
 
 use crate::words::Explanation;
 
@@ -14,17 +14,7 @@ const ASK: &str = "zonewise recommend says what would help";
 /// The slices store these names, in `zonewise.dev/tuning`. A replica that does not know a name
 /// stores `Waiting` in its place, so that variant must stay the greatest.
 #[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    EnumString,
-    IntoStaticStr,
-    VariantArray,
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, EnumString, IntoStaticStr,
 )]
 pub enum Skip {
     /// It is in `kube-system`.

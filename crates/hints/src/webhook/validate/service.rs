@@ -120,7 +120,7 @@ fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
         return None;
     }
     let heuristic = policy.params()?.heuristic.as_str();
-    let service = snapshot.service()?.service.as_deref()?;
+    let service = snapshot.record()?;
     let (key, value) = OptInChange::OVERLAP.values(service).into_iter().next()?;
     let value = value?;
     let key = short(key);
@@ -133,7 +133,7 @@ fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
 /// Warns if the safety net can't protect a Service that it covers, or does not cover one that asks
 /// for it. It never denies a write, because the remedy may be the next change.
 fn without_safety_net(snapshot: &Snapshot<'_>, cover: Option<Cover>) -> Option<Fault> {
-    let service = snapshot.service()?.service.as_deref()?;
+    let service = snapshot.record()?;
     let sentence = if let Some(Cover::Unprotected(gap)) = cover {
         format!("no safety net: {}; {}", gap.cause(), gap.remedy())
     } else if cover.is_some() || snapshot.annotations().safety_net != Some(Ok(true)) {
