@@ -24,7 +24,7 @@ use super::learning::relief::Relief;
 use super::sample::measurement::{Measurement, PodLoads};
 use super::sample::namespace::{CachedService, NamespaceLoad};
 use super::sample::pods::{PodHistory, pods};
-use super::sample::sampling::is_new;
+use super::sample::sampling;
 use super::sample::silence::Silence;
 use super::state::cause::ChangeCause;
 use super::state::failing::ZoneWatch;
@@ -52,7 +52,6 @@ pub struct Tracker {
     pods: PodHistory,
     /// The end of the last sample that counted.
     counted_until: Option<Timestamp>,
-    has_new_samples: bool,
     /// `None` unless the last measured window showed an overload.
     overloaded: Option<Box<OverloadedPods>>,
     busy: BusyWatch,
@@ -105,36 +104,24 @@ impl Tracker {
         self.lasting_pressure = self.busy.end_window(window);
 
         let pod_loads = self.pod_loads(&service);
+        let mut is_new = false;
         if let Ok(pod_loads) = &pod_loads {
-            self.has_new_samples = is_new(&pod_loads.span, self.counted_until);
-            if self.has_new_samples {
+            is_new = sampling::is_new(&pod_loads.span, self.counted_until);
+            if is_new {
                 self.counted_until = Some(pod_loads.span.end);
             }
             let limit = OverloadLimit::in_loop(&service, self.busy.utilization);
             if limit.is_exceeded_by(&pod_loads.fit) {
                 let overloaded = self.overloaded.get_or_insert_default();
-                overloaded.observe(pod_loads, limit.threshold, self.has_new_samples);
+                overloaded.observe(pod_loads, limit.threshold, is_new);
             } else {
                 self.overloaded = None;
             }
-        } else {
-            self.has_new_samples = false;
-            if let Some(overloaded) = &mut self.overloaded {
-                overloaded.skip();
-            }
+        } else if let Some(overloaded) = &mut self.overloaded {
+            overloaded.skip();
         }
 
-        let reading = Reading {
-            service: &service,
-            window,
-            pod_loads: pod_loads.as_ref().ok(),
-            is_new: self.has_new_samples,
-            silence: pod_loads.as_ref().err(),
-            busy: &self.busy,
-            pods: &self.pods,
-            weakest: None,
-            doubted_loads: None,
-        };
+        let reading = Reading::new(&service, window, &pod_loads, is_new, &self.busy, &self.pods);
         self.meter.observe(reading, &shares);
         let review = if let Some(config_hash) = service.config_hash() {
             let new = || Box::new(Learner::new(&service, config_hash, window));
@@ -181,20 +168,11 @@ impl Tracker {
         let mut service = load.service(name, now);
         self.look(&service);
         self.lift_false_statement(&mut service);
-        let shares = self.busy.observe(&service, &self.pods, self.window);
+        let window = self.window;
+        let shares = self.busy.observe(&service, &self.pods, window);
 
         let pod_loads = self.pod_loads(&service);
-        let reading = Reading {
-            service: &service,
-            window: self.window,
-            pod_loads: pod_loads.as_ref().ok(),
-            is_new: false,
-            silence: pod_loads.as_ref().err(),
-            busy: &self.busy,
-            pods: &self.pods,
-            weakest: None,
-            doubted_loads: None,
-        };
+        let reading = Reading::new(&service, window, &pod_loads, false, &self.busy, &self.pods);
         self.meter.observe(reading, &shares);
         let update = match service.config_hash_for_relief() {
             Some(_) => self.relief.observe(&mut self.learner, reading)?,

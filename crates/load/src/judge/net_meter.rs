@@ -9,7 +9,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use zonewise_hints::cluster::metadata::need::RESERVE;
 use zonewise_hints::cluster::parse::pod_id::PodId;
-use zonewise_hints::cluster::usage::utilization::Utilization;
 use zonewise_hints::planner::counts::ROUNDING;
 
 use super::busy::BusyWatch;
@@ -19,9 +18,9 @@ use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
 use super::reading::Reading;
 use crate::sample::estimator::{Peers, Prior, estimate};
-use crate::sample::namespace::{CachedService, NamespaceLoad};
+use crate::sample::namespace::NamespaceLoad;
 use crate::sample::pods::PodHistory;
-use crate::sample::routing::{Routing, mean};
+use crate::sample::routing::Routing;
 use crate::sample::silence::Silence;
 use crate::state::cause::ChangeCause;
 use crate::state::net_reading::{CpuDemand, NetReading, Scale};
@@ -46,9 +45,9 @@ impl NetMeter {
     pub(crate) fn observe(&mut self, input: Reading<'_>, shares: &BTreeMap<PodId, PodShares>) {
         let service = input.service;
         let earlier = self.reading.take().unwrap_or_default();
-        let utilization = input.busy.utilization;
+        let sidecar = input.busy.utilization.and_then(|it| it.sidecar);
         let mut reading = NetReading {
-            sidecar: utilization.and_then(|it| service.fullest_sidecar(it)),
+            sidecar: sidecar.and_then(|it| service.samples().container_name(it)),
             ..NetReading::default()
         };
         if service.net.is_none() {
@@ -94,27 +93,10 @@ impl NamespaceLoad<'_> {
         let mut busy = BusyWatch::default();
         let shares = busy.observe(&service, &pods, 0);
         let pod_loads = service.pod_loads(since, &pods);
-        let input = Reading {
-            service: &service,
-            window: 0,
-            pod_loads: pod_loads.as_ref().ok(),
-            is_new: true,
-            silence: pod_loads.as_ref().err(),
-            busy: &busy,
-            pods: &pods,
-            weakest: None,
-            doubted_loads: None,
-        };
+        let input = Reading::new(&service, 0, &pod_loads, true, &busy, &pods);
         let mut meter = NetMeter::default();
         meter.observe(input, &shares);
         meter.reading
-    }
-}
-
-impl CachedService<'_> {
-    /// The name of the container behind `utilization`, if it is a sidecar.
-    pub(crate) fn fullest_sidecar(&self, utilization: Utilization) -> Option<Arc<str>> {
-        self.samples().container_name(utilization.sidecar?)
     }
 }
 
@@ -188,11 +170,7 @@ fn measure(input: Reading<'_>, shares: &BTreeMap<PodId, PodShares>) -> Option<Cp
 /// Each zone's demand, in the unit of the loads `by_pod`. Outliers count, because a lost pod's
 /// connections go to the others. `None` without any load, or if a group of peers has no sample.
 pub fn fit(routing: &Routing, by_pod: &[Option<f64>], present: &[f64]) -> Option<Vec<f64>> {
-    let peers = routing.by_peers(by_pod).map(|loads| Peers {
-        sampled: loads.iter().flatten().count(),
-        load: mean(loads.iter().flatten().copied()),
-    });
-    let peers: Vec<Peers> = peers.collect();
+    let peers = Peers::all(routing, by_pod);
     if peers.iter().any(|it| it.sampled == 0) || peers.iter().all(|it| it.load <= 0.0) {
         return None;
     }

@@ -38,6 +38,28 @@ pub(crate) struct Weakest {
 }
 
 impl<'a> Reading<'a> {
+    /// A reading without what only an opt-in knows.
+    pub(crate) fn new(
+        service: &'a CachedService<'a>,
+        window: usize,
+        pod_loads: &'a Result<PodLoads<'a>, Silence>,
+        is_new: bool,
+        busy: &'a BusyWatch,
+        pods: &'a PodHistory,
+    ) -> Self {
+        Self {
+            service,
+            window,
+            pod_loads: pod_loads.as_ref().ok(),
+            is_new,
+            silence: pod_loads.as_ref().err(),
+            busy,
+            pods,
+            weakest: None,
+            doubted_loads: None,
+        }
+    }
+
     /// Whether the source reports too few of the ready pods. Another silence can hide that.
     pub(crate) fn lacks_samples(self) -> bool {
         let service = self.service;

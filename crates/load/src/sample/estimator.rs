@@ -8,7 +8,7 @@
 //! The loads often leave the demand open. A zone that uses all pods adds the same load to each, and so does idle CPU.
 //! The regularization then selects the solution that is nearest to the prior.
 
-use super::routing::{Routing, float};
+use super::routing::{Routing, float, mean};
 
 /// The search ends when a round changes no share by more than this.
 const PRECISION: f64 = 1e-7;
@@ -23,6 +23,17 @@ pub(crate) struct Peers {
     pub sampled: usize,
     /// Their mean load.
     pub load: f64,
+}
+
+impl Peers {
+    /// One for each of [`Routing::peers`]. `by_pod` has the load of each pod.
+    pub(crate) fn all(routing: &Routing, by_pod: &[Option<f64>]) -> Vec<Self> {
+        let groups = routing.by_peers(by_pod).map(|loads| Self {
+            sampled: loads.iter().flatten().count(),
+            load: mean(loads.iter().flatten().copied()),
+        });
+        groups.collect()
+    }
 }
 
 /// What is known about the demand before the loads are.

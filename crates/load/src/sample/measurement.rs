@@ -14,9 +14,7 @@ use zonewise_hints::planner::zone_weights::ZoneWeights;
 
 use super::estimator::{Peers, Prior, estimate};
 use super::outliers;
-use super::pods::PodHistory;
 use super::routing::{Routing, mean};
-use super::sampling::{Moment, current_samples, without_canaries};
 use super::shares::{normalize, suggested_weights};
 use super::silence::Silence;
 
@@ -113,7 +111,7 @@ pub struct PodLoads<'a> {
     pub(crate) peers: Vec<Peers>,
     pub fit: Fit,
     /// The sum of the squared differences between the samples and the fitted loads.
-    error: f64,
+    pub(super) error: f64,
 }
 
 impl PodLoads<'_> {
@@ -151,34 +149,9 @@ pub(crate) enum Counted {
     All,
 }
 
-/// Measures by the routing that explains the samples best: the clients of a dual-stack Service mostly use one address
-/// type. `present` has each zone's present share of the weights.
-pub(crate) fn measure<'a>(
-    routings: &'a [Routing],
-    capacity: &MeasuredCapacity,
-    present: &[f64],
-    samples: &Samples,
-    moment: Moment,
-    history: &PodHistory,
-    counted: Counted,
-) -> Result<PodLoads<'a>, Silence> {
-    let results = routings.iter().map(|routing| {
-        let mut current = current_samples(routing, samples, moment, history)?;
-        if counted == Counted::Typical {
-            current = without_canaries(routing, &current);
-        }
-        measure_routing(routing, capacity, present, &current, samples, counted)
-    });
-    let error = |result: &Result<PodLoads<'_>, Silence>| match result {
-        Ok(pod_loads) => pod_loads.error,
-        Err(_) => f64::INFINITY,
-    };
-    let best = results.min_by(|one, other| error(one).total_cmp(&error(other)));
-    best.unwrap_or(Err(Silence::NoEndpoints))
-}
-
-/// `samples` has an item for each pod, out of `all`.
-fn measure_routing<'a>(
+/// `present` has each zone's present share of the weights. `samples` has an item for each pod, out
+/// of `all`.
+pub(super) fn measure_routing<'a>(
     routing: &'a Routing,
     capacity: &MeasuredCapacity,
     present: &[f64],
@@ -207,11 +180,7 @@ fn measure_routing<'a>(
             || groups.any(|group| outliers::is_ambiguous(group, typical_mean));
         demanding = &typical;
     }
-    let peers = routing.by_peers(demanding).map(|loads| Peers {
-        sampled: loads.iter().flatten().count(),
-        load: mean(loads.iter().flatten().copied()),
-    });
-    let peers: Vec<Peers> = peers.collect();
+    let peers = Peers::all(routing, demanding);
 
     // 2. Fit the demand to the rest. Without a fit, the error is the highest finite one: this routing then loses against
     // one with a fit, but wins against one that can't be measured.

@@ -28,13 +28,15 @@ use zonewise_hints::decide::policy::{
 use zonewise_hints::decide::{Snapshot, Verdict, decide_all};
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::capacity::Zone;
-use zonewise_hints::planner::counts::ratio;
+use zonewise_hints::planner::counts::fractions;
 use zonewise_hints::settings::Settings;
 
-use super::measurement::{self, Counted, MARGIN, Measurement, PodLoads, planned_overloads};
+use super::measurement::{
+    self, Counted, MARGIN, Measurement, PodLoads, measure_routing, planned_overloads,
+};
 use super::pods::{PodHistory, is_small_change};
 use super::routing::{Routing, has_twin_zones};
-use super::sampling::{Moment, is_current};
+use super::sampling::{Moment, current_samples, is_current, without_canaries};
 use super::shares::{NEAR, learned_weights, normalize};
 use super::silence::Silence;
 use crate::state::failing::{FailingZone, ZoneWatch};
@@ -162,12 +164,10 @@ impl<'a> NamespaceLoad<'a> {
 fn shares(snapshot: &Snapshot<'_>, params: Option<&PlanParams>) -> Vec<f64> {
     let capacity = snapshot.capacity();
     let own = params.map(|params| params.zones(capacity).weights);
-    let weights: &[u64] = match &own {
-        Some(own) if own.iter().any(|weight| *weight > 0) => own,
-        _ => &capacity.weights,
-    };
-    let total = weights.iter().sum();
-    weights.iter().map(|weight| ratio(*weight, total)).collect()
+    match &own {
+        Some(own) if own.iter().any(|weight| *weight > 0) => fractions(own),
+        _ => fractions(&capacity.weights),
+    }
 }
 
 /// Each zone's share of the ready endpoints; `None` without any.
@@ -187,7 +187,8 @@ fn shares_of_pods(snapshot: &Snapshot<'_>) -> Option<Vec<f64>> {
 }
 
 impl<'a> CachedService<'a> {
-    /// A sample must begin at `since` or later.
+    /// Measures by the routing that explains the samples best: the clients of a dual-stack Service
+    /// mostly use one address type. A sample must begin at `since` or later.
     pub fn pod_loads(
         &self,
         since: Option<Timestamp>,
@@ -203,15 +204,20 @@ impl<'a> CachedService<'a> {
             Some(_) => Counted::All,
             None => Counted::Typical,
         };
-        measurement::measure(
-            routings,
-            capacity,
-            &self.present,
-            self.load.samples,
-            moment,
-            history,
-            counted,
-        )
+        let samples = self.samples();
+        let results = routings.iter().map(|routing| {
+            let mut current = current_samples(routing, samples, moment, history)?;
+            if counted == Counted::Typical {
+                current = without_canaries(routing, &current);
+            }
+            measure_routing(routing, capacity, &self.present, &current, samples, counted)
+        });
+        let error = |result: &Result<PodLoads<'_>, Silence>| match result {
+            Ok(pod_loads) => pod_loads.error,
+            Err(_) => f64::INFINITY,
+        };
+        let best = results.min_by(|one, other| error(one).total_cmp(&error(other)));
+        best.unwrap_or(Err(Silence::NoEndpoints))
     }
 
     /// The sample of a pod, unless it is stale or impossible.
@@ -532,14 +538,14 @@ impl<'a> CachedService<'a> {
     /// What to store for the starting weights, without a confirmation.
     pub(crate) fn starting_value(&self) -> Option<StoredWeights> {
         let stored = self.stored.as_ref();
+        let params = self.starting_params.as_ref()?;
         // Given weights are stored, so that the nodes' guess does not replace them once they are
         // removed. For the capacity, the value is a time without weights.
-        match &self.starting_params.as_ref()?.zone_weights {
+        match &params.zone_weights {
             Some((_, weights)) if self.has_callers() => {
                 StoredWeights::after(stored, self.now, weights)
             }
             Some(_) if self.net.is_none() => {
-                let params = self.starting_params.as_ref()?;
                 let weights = params.zones(self.snapshot.capacity()).weights;
                 StoredWeights::confirmed(stored, self.now, self.zones(), &weights)
             }

@@ -164,10 +164,7 @@ pub(crate) fn ports(
     address_type: AddressType,
     weights: &[u64],
 ) -> Vec<PortTraffic> {
-    let Some(state) = snapshot.service() else {
-        return Vec::new();
-    };
-    let all_slices = state.slices.iter().map(|slice| &**slice);
+    let all_slices = snapshot.slices().map(|slice| &**slice);
     let slices: Vec<&SliceRecord> = all_slices
         .filter(|slice| slice.address_type == address_type)
         .collect();
