@@ -10,6 +10,7 @@ use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::zone_weights::ZoneWeights;
 
 use super::prediction::Prediction;
+use super::spread::WIDEST;
 use crate::judge::net_meter::fit;
 use crate::sample::measurement::{MARGIN, PodLoads};
 use crate::sample::namespace::CachedService;
@@ -116,7 +117,12 @@ impl<'a> Comparison<'a> {
 
     /// How much more of the traffic the `update` would keep in its zone.
     pub(crate) fn gain_of(&self, update: &WeightsUpdate) -> f64 {
-        match (self.now(), self.predict(update.stored.clone()).quality()) {
+        self.gain(&self.predict(update.stored.clone()))
+    }
+
+    /// The same for a `prediction`. It is 0 if either figure is unknown.
+    pub(crate) fn gain(&self, prediction: &Prediction<'_>) -> f64 {
+        match (self.now(), prediction.quality()) {
             (Some(now), Some(then)) => then.in_zone - now.in_zone,
             _ => 0.0,
         }
@@ -370,6 +376,19 @@ pub(super) fn same_weights(
         stored,
         cause,
     }
+}
+
+/// The update to the widest spread, with the present weights. It ends a test.
+pub(super) fn equal_hints(
+    service: &CachedService<'_>,
+    cause: ChangeCause,
+) -> Option<WeightsUpdate> {
+    let tuning = Tuning {
+        spread: WIDEST,
+        is_test: false,
+        ..service.tuning()
+    };
+    Comparison::new(service, &service.present).lend(tuning, cause)
 }
 
 /// Whether an overload by the estimate is so small that the guess of the idle CPU alone can cause it.

@@ -37,28 +37,23 @@ pub(super) fn worst_overload(
     update: &WeightsUpdate,
     reading: Reading<'_>,
 ) -> f64 {
-    let (planned, has_plan) = reading.service.planned_with(update.stored.clone());
-    overload_of_hints(&planned, has_plan, estimate, reading)
+    let (planned, _) = reading.service.planned_with(update.stored.clone());
+    overload_of_hints(&planned, estimate, reading)
 }
 
 /// Whether the `update` is unsafe, and more so than the present hints.
 pub(super) fn adds_risk(estimate: &[f64], update: &WeightsUpdate, reading: Reading<'_>) -> bool {
     let overload = worst_overload(estimate, update, reading);
     !is_bearable(overload, reading)
-        && overload > overload_of_hints(&reading.service.snapshot, true, estimate, reading)
+        && overload > overload_of_hints(&reading.service.snapshot, estimate, reading)
 }
 
-fn overload_of_hints(
-    snapshot: &Snapshot<'_>,
-    has_plan: bool,
-    estimate: &[f64],
-    reading: Reading<'_>,
-) -> f64 {
+fn overload_of_hints(snapshot: &Snapshot<'_>, estimate: &[f64], reading: Reading<'_>) -> f64 {
     let loads = reading.revealing_loads();
     let loads = loads.map(|it| reading.doubted_loads.unwrap_or(it));
     let worst = |chance| {
         let fitting = FittingDemands::new(estimate, loads, chance);
-        worst_under(snapshot, estimate, &fitting, has_plan)
+        worst_under(snapshot, estimate, &fitting)
     };
     step_overload(worst(0.0), worst(MARGIN))
 }
@@ -72,7 +67,7 @@ pub(super) fn cause_to_undo_test(reading: Reading<'_>) -> Option<ChangeCause> {
         return Some(ChangeCause::EvenStep);
     }
     let fitting = FittingDemands::new(&service.present, None, 0.0);
-    let overload = worst_under(&service.snapshot, &service.present, &fitting, true);
+    let overload = worst_under(&service.snapshot, &service.present, &fitting);
     // At the limit under which the test began, noise would soon end it.
     let weakest = weakest_fullness(reading)? * BUSY / SATURATED;
     if !would_be_busy(weakest, overload) {
@@ -82,12 +77,9 @@ pub(super) fn cause_to_undo_test(reading: Reading<'_>) -> Option<ChangeCause> {
 }
 
 /// The highest overload that a `fitting` demand causes under the hints in `snapshot`.
-fn worst_under(
-    snapshot: &Snapshot<'_>,
-    estimate: &[f64],
-    fitting: &FittingDemands<'_>,
-    has_plan: bool,
-) -> f64 {
+fn worst_under(snapshot: &Snapshot<'_>, estimate: &[f64], fitting: &FittingDemands<'_>) -> f64 {
+    // Only the load under the hints counts here, and not whether they come from a plan.
+    let has_plan = true;
     let mut worst: f64 = 0.0;
     for parts in Prediction::of(snapshot, estimate, has_plan).parts_of_pods() {
         let demand = fitting.worst_for(&parts);

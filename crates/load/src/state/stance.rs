@@ -14,15 +14,11 @@ pub enum Stance {
     Doubting {
         /// The zone whose pods have the least load. It may well be healthy.
         zone: Arc<str>,
-        /// The load of its pods, as a fraction of that of the others.
-        remaining: f64,
     },
     /// That lasted, so the starting weights apply. Under a spread, the pods of `zone` serve no other zone instead.
     Paused {
         /// The zone whose pods had the least load.
         zone: Arc<str>,
-        /// Their load, as a fraction of that of the others.
-        remaining: f64,
         /// The length of the whole pause.
         windows: usize,
     },

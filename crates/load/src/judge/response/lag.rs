@@ -200,14 +200,12 @@ impl Response {
     pub fn stance(&self) -> Option<Stance> {
         let paused = |lag: &Lag, windows| Stance::Paused {
             zone: lag.zone.clone(),
-            remaining: lag.remaining,
             windows,
         };
         match self {
             Self::Follows { .. } => None,
             Self::Lags { lag, .. } => Some(Stance::Doubting {
                 zone: lag.zone.clone(),
-                remaining: lag.remaining,
             }),
             Self::Paused { lag, .. } => Some(paused(lag, PAUSE_WINDOWS)),
             Self::Unlent { lag, .. } => Some(paused(lag, UNLENT_WINDOWS)),

@@ -5,11 +5,9 @@
 //! them if the clients move. So after three hours, a Service whose weights come from its load is
 //! spread fully, which suits any demand.
 
-use zonewise_hints::cluster::metadata::tuning::Tuning;
-
 use crate::judge::lasting::WINDOWS;
 use crate::learning::Reading;
-use crate::learning::change::{Comparison, WeightsUpdate};
+use crate::learning::change::{WeightsUpdate, equal_hints};
 use crate::learning::demand::is_near;
 use crate::learning::spread::{LONGEST_OUTAGE, WIDEST};
 use crate::state::cause::ChangeCause;
@@ -53,11 +51,6 @@ impl OutageWatch {
         if is_only_fixed || !(service.is_learned() || service.is_confirmed()) {
             return None;
         }
-        let widest = Tuning {
-            spread: WIDEST,
-            is_test: false,
-            ..service.tuning()
-        };
-        Comparison::new(service, &service.present).lend(widest, ChangeCause::Unmeasured)
+        equal_hints(service, ChangeCause::Unmeasured)
     }
 }

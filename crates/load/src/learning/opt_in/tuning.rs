@@ -1,13 +1,12 @@
 //! The rules that narrow the spread of a Service. Savings come slowly, and never at the price of busy pods.
 
-use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::planner::counts::ROUNDING;
 
 use super::room::Room;
 use super::weights::has_too_few_pods;
 use super::{OptInMemory, start};
 use crate::judge::fullness::{ABOVE_AVERAGE, would_be_busy};
-use crate::learning::change::{Comparison, WeightsUpdate};
+use crate::learning::change::{Comparison, WeightsUpdate, equal_hints};
 use crate::learning::safe_step::{is_bearable, is_safe, worst_overload};
 use crate::learning::shared::Shared;
 use crate::learning::{Reading, spread};
@@ -78,13 +77,7 @@ impl OptInMemory {
 
 /// The return to equal hints, which show each pod's cost.
 fn measure_again(reading: Reading<'_>) -> Option<WeightsUpdate> {
-    let service = reading.service;
-    let tuning = Tuning {
-        spread: spread::WIDEST,
-        is_test: false,
-        ..service.tuning()
-    };
-    Comparison::new(service, &service.present).lend(tuning, ChangeCause::MeasureAgain)
+    equal_hints(reading.service, ChangeCause::MeasureAgain)
 }
 
 /// The steps that a Service could take in one window.

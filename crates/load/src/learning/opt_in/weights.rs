@@ -343,13 +343,8 @@ fn starting_weights_would_do(demand: &[f64], reading: Reading<'_>) -> bool {
     }
     // The samples would soon displace starting weights that keep much less traffic in its zone.
     let comparison = Comparison::new(service, demand);
-    match (
-        comparison.now(),
-        comparison.with(None).and_then(|it| it.quality()),
-    ) {
-        (Some(now), Some(then)) => now.in_zone - then.in_zone <= GAIN,
-        _ => true,
-    }
+    let starting = comparison.with(None);
+    starting.is_none_or(|it| comparison.gain(&it) >= -GAIN)
 }
 
 /// Weights other than the starting ones that would keep much more traffic in its zone.
@@ -400,7 +395,5 @@ fn keeps_more_in_zone(service: &CachedService<'_>, demand: &[f64]) -> bool {
     let Some(prediction) = comparison.with(Some(demand)) else {
         return false;
     };
-    prediction
-        .quality()
-        .is_some_and(|then| then.in_zone - now.in_zone > GAIN)
+    comparison.gain(&prediction) > GAIN
 }
