@@ -127,12 +127,6 @@ pub(super) struct EntryError {
     pub items: Vec<usize>,
 }
 
-/// The fields of an object. `items` is separate so that each item is converted as it is parsed.
-struct Fields<T> {
-    items: Loose<Items<T>>,
-    others: Map<String, Value>,
-}
-
 /// The items of a List or of an array.
 pub(super) struct Items<T>(Vec<Spanned<Entry<T>>>);
 
@@ -225,14 +219,14 @@ impl<'de, T: FromObject> Visitor<'de> for EntryVisitor<T> {
         }
 
         let items = items.unwrap_or(Loose::Absent);
-        let fields = Fields { items, others };
-        Ok(Entry::new(fields, &ItemType::default()))
+        Ok(Entry::new(items, others, &ItemType::default()))
     }
 }
 
 impl<T: FromObject> Entry<T> {
     /// Classifies an object by its kind and apiVersion. If it lacks them, those of its list apply.
-    fn new(Fields { items, others }: Fields<T>, inherited: &ItemType) -> Self {
+    /// `items` is separate from the other fields so that each item is converted as it is parsed.
+    fn new(items: Loose<Items<T>>, others: Map<String, Value>, inherited: &ItemType) -> Self {
         let text = |field: &str| others.get(field).and_then(Value::as_str);
         let kind = text("kind").or(inherited.kind.as_deref());
         let api_version = text("apiVersion").or(inherited.api_version.as_deref());
@@ -255,7 +249,7 @@ impl<T: FromObject> Entry<T> {
         if kind.eq_ignore_ascii_case(metrics::KIND) {
             return match names::validate(metrics::KIND, others) {
                 Ok(object) => Self::Usage(PodUsage::read(&object).into()),
-                Err(error) => Self::Invalid(error.to_string()),
+                Err(problem) => Self::Invalid(problem),
             };
         }
 
@@ -320,7 +314,7 @@ impl<T: FromObject> Entry<T> {
                 let warnings = repair::apply(resource, &mut object);
                 Self::Object(resource, T::new(resource, object), warnings.into())
             }
-            Err(error) => Self::Invalid(error.to_string()),
+            Err(problem) => Self::Invalid(problem),
         }
     }
 
@@ -433,7 +427,7 @@ fn meant_for_advice(kind: &str, api_version: Option<&str>) -> Option<(&'static s
         resembles(kind, known) && (!written_group.contains('.') || resembles(written_group, group))
     };
     let routes = ROUTES.into_iter().map(|(kind, group, _)| (kind, group));
-    let all = routes.chain([(metrics::KIND, "metrics.k8s.io")]);
+    let all = routes.chain([(metrics::KIND, metrics::GROUP)]);
     // The kinds of routes resemble each other too.
     all.filter(is_near)
         .min_by_key(|(known, _)| edits(kind, known))
@@ -459,7 +453,7 @@ fn resembles_object(fields: &Map<String, Value>) -> bool {
     let Some(version) = fields.get("apiVersion").and_then(Value::as_str) else {
         return false;
     };
-    metrics::is_version(version) || KINDS.iter().any(|(.., known)| *known == version)
+    group_of(version) == metrics::GROUP || KINDS.iter().any(|(.., known)| *known == version)
 }
 
 /// kubectl's `Error from server (Forbidden): …` parses as a YAML map with one key.
@@ -510,11 +504,7 @@ impl<T: FromObject> Contents<T> {
 
         // kubectl prints a list's kind after its items, so an item can inherit it only now.
         let entry = match entry {
-            Entry::WithoutKind(packed) => {
-                let items = Loose::Absent;
-                let others = packed.unpack();
-                Entry::new(Fields { items, others }, list)
-            }
+            Entry::WithoutKind(packed) => Entry::new(Loose::Absent, packed.unpack(), list),
             entry => entry,
         };
 

@@ -11,6 +11,7 @@ use zonewise_hints::cluster::store::{Resource, Writer};
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 
 use super::data_plane::DataPlaneObjects;
+use super::entry::FromObject;
 use super::error::FileError;
 use super::packed::PackedObjects;
 use super::reader::{FolderRules, Reading, Skipped};
@@ -74,7 +75,8 @@ impl Input {
         rules: FolderRules,
         namespace: Option<&str>,
     ) -> Result<Self, FileError> {
-        let (input, _) = Self::of_paths(paths, rules, namespace, Retention::Whole)?;
+        let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
+        let (input, _) = Self::whole(Reading::of(paths, rules, &NEEDED, false)?, namespace);
         Ok(input)
     }
 
@@ -91,7 +93,22 @@ impl Input {
         writer: &mut Writer,
         now: Timestamp,
     ) -> Result<Self, FileError> {
-        let (input, records) = Self::of_paths(paths, rules, namespace, retention)?;
+        let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
+        let takes_any_kind = retention == Retention::Manifests;
+        let (input, records) = match retention {
+            Retention::Rows => {
+                let reading = Reading::of(paths, rules, &NEEDED, takes_any_kind)?;
+                Self::of(reading, namespace, retention, Parsed::<false>::finish)
+            }
+            Retention::Records | Retention::Manifests => {
+                let reading = Reading::of(paths, rules, &NEEDED, takes_any_kind)?;
+                Self::of(reading, namespace, retention, Parsed::<true>::finish)
+            }
+            Retention::Whole => {
+                let reading = Reading::of(paths, rules, &NEEDED, takes_any_kind)?;
+                Self::whole(reading, namespace)
+            }
+        };
         writer.replace_all(now, |writer| {
             for record in records {
                 record.store(writer, now);
@@ -116,30 +133,6 @@ impl Input {
         whole.chain(packed.map(|service| Cow::Owned(service.unpack())))
     }
 
-    fn of_paths(
-        paths: &[PathBuf],
-        rules: FolderRules,
-        namespace: Option<&str>,
-        retention: Retention,
-    ) -> Result<(Self, Vec<LeanObject>), FileError> {
-        let namespace = namespace.unwrap_or(names::DEFAULT_NAMESPACE);
-        let takes_any_kind = retention == Retention::Manifests;
-        Ok(match retention {
-            Retention::Rows => {
-                let reading = Reading::of(paths, rules, &NEEDED, takes_any_kind)?;
-                Self::of(reading, namespace, retention, Parsed::<false>::finish)
-            }
-            Retention::Records | Retention::Manifests => {
-                let reading = Reading::of(paths, rules, &NEEDED, takes_any_kind)?;
-                Self::of(reading, namespace, retention, Parsed::<true>::finish)
-            }
-            Retention::Whole => Self::whole(
-                Reading::of(paths, rules, &NEEDED, takes_any_kind)?,
-                namespace,
-            ),
-        })
-    }
-
     fn whole(reading: Reading<Value>, namespace: &str) -> (Self, Vec<LeanObject>) {
         Self::of(
             reading,
@@ -154,8 +147,8 @@ impl Input {
 
     /// Keeps one copy of each object, and also returns its record for the cache. `reduce` puts an object that has no
     /// namespace into `namespace`.
-    fn of<T>(
-        reading: Reading<T>,
+    fn of<T: FromObject>(
+        mut reading: Reading<T>,
         namespace: &str,
         retention: Retention,
         reduce: fn(T, Resource, &str) -> Box<Reduced>,
@@ -163,7 +156,7 @@ impl Input {
         let mut input = Self {
             objects: Objects::default(),
             sampling: None,
-            proxied: reading.proxied.in_namespace(namespace),
+            proxied: reading.take_proxied(namespace),
             data_plane: DataPlaneEvidence {
                 objects: reading.data_plane,
                 ..DataPlaneEvidence::default()
@@ -174,9 +167,6 @@ impl Input {
             selecting: HashSet::new(),
             packed: PackedObjects::default(),
         };
-        for pod in &reading.pods {
-            pod.add_signs(&mut input.proxied, namespace);
-        }
         // The parser's warnings were made before the objects got their namespace.
         for warning in &mut input.warnings {
             if let Some(subject) = &mut warning.subject

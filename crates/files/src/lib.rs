@@ -177,11 +177,7 @@ impl LeanObjects {
 
     /// Takes out what the routes and the Pods show. Call it before [`Self::take_sampling`].
     pub fn take_proxied(&mut self) -> ProxiedServices {
-        let mut proxied = std::mem::take(&mut self.0.proxied).in_namespace(DEFAULT_NAMESPACE);
-        for pod in &self.0.pods {
-            pod.add_signs(&mut proxied, DEFAULT_NAMESPACE);
-        }
-        proxied
+        self.0.take_proxied(DEFAULT_NAMESPACE)
     }
 
     /// Takes out the samples of the PodMetrics; `None` if the files have none.

@@ -19,12 +19,7 @@ use super::warning::{Problem, Warning};
 type Item = PodMetrics<Box<str>>;
 
 pub(super) const KIND: &str = Item::KIND;
-
-/// Whether `api_version` is a version of the metrics API.
-pub(super) fn is_version(api_version: &str) -> bool {
-    let group = api_version.split_once('/');
-    group.is_some_and(|(group, _)| group == Item::GROUP)
-}
+pub(super) const GROUP: &str = Item::GROUP;
 
 /// What a PodMetrics object says.
 #[derive(Debug)]

@@ -9,17 +9,6 @@ use super::error::excerpt;
 
 pub(super) const DEFAULT_NAMESPACE: &str = "default";
 
-/// Why the API server would reject an object. The first field of each variant is the object's kind.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum NameError<'a> {
-    #[error("{article} {0} without metadata.name", article = if .0.starts_with('E') { "an" } else { "a" })]
-    Missing(&'a str),
-    #[error("the {0}'s {1} is {2:?}, which is not a valid name")]
-    Invalid(&'a str, String, String),
-    #[error("the {0}'s {1} is not a string; put it in quotes")]
-    NotAString(&'a str, String),
-}
-
 /// Whether a name is absent, null or empty.
 fn is_missing(name: Option<&Value>) -> bool {
     name.is_none_or(|name| name.is_null() || name == "")
@@ -46,19 +35,23 @@ pub(super) fn default_namespace(resource: Resource, object: &mut Value, namespac
     }
 }
 
-/// Returns the object if its names are valid.
-pub(super) fn validate(kind: &str, object: Map<String, Value>) -> Result<Value, NameError<'_>> {
-    let Some(metadata) = object.get("metadata").and_then(Value::as_object) else {
-        return Err(NameError::Missing(kind));
+/// Returns the object if its names are valid. The error says why the API server would reject it.
+pub(super) fn validate(kind: &str, object: Map<String, Value>) -> Result<Value, String> {
+    let metadata = match object.get("metadata") {
+        Some(Value::Object(metadata)) if !is_missing(metadata.get("name")) => metadata,
+        _ => {
+            let article = if kind.starts_with('E') { "an" } else { "a" };
+            return Err(format!("{article} {kind} without metadata.name"));
+        }
     };
-    if is_missing(metadata.get("name")) {
-        return Err(NameError::Missing(kind));
-    }
 
-    let check = |field: &str, name: &Value, is_valid: fn(&str) -> bool| match name {
-        Value::String(name) if is_valid(name) => Ok(()),
-        Value::String(name) => Err(NameError::Invalid(kind, field.into(), excerpt(name))),
-        _ => Err(NameError::NotAString(kind, field.into())),
+    let check = |field: &str, name: &Value, is_valid: fn(&str) -> bool| {
+        let problem = match name {
+            Value::String(name) if is_valid(name) => return Ok(()),
+            Value::String(name) => format!("is {:?}, which is not a valid name", excerpt(name)),
+            _ => "is not a string; put it in quotes".to_owned(),
+        };
+        Err(format!("the {kind}'s {field} {problem}"))
     };
 
     // The names of Services and Namespaces become one label of a DNS name, so they may have no dots.

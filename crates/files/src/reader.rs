@@ -70,7 +70,7 @@ pub(super) struct Reading<T> {
     pub objects: ObjectsByFile<T>,
     pub usages: Vec<PodUsage>,
     pub pods: Vec<PodCpu>,
-    pub proxied: ProxiedServices,
+    proxied: ProxiedServices,
     pub data_plane: DataPlaneObjects,
     pub warnings: Vec<Warning>,
     pub skipped: Skipped,
@@ -122,6 +122,15 @@ impl<T: FromObject> Reading<T> {
         let mut reading = Self::empty();
         reading.add(only_objects(read_text(path, text)?, path)?);
         reading.finish(&[path], false)
+    }
+
+    /// Takes out what the routes and the Pods show. Those without a namespace are in `namespace`.
+    pub fn take_proxied(&mut self, namespace: &str) -> ProxiedServices {
+        let mut proxied = std::mem::take(&mut self.proxied).in_namespace(namespace);
+        for pod in &self.pods {
+            pod.add_signs(&mut proxied, namespace);
+        }
+        proxied
     }
 
     fn empty() -> Self {
