@@ -10,9 +10,8 @@ mod steady;
 
 use jiff::Timestamp;
 use serde::Serialize;
-use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::settings::WeightsFrom;
-use zonewise_load::ZoneWatch;
+use zonewise_load::{ZoneWatch, float};
 
 use self::day::{Day, MINUTES_PER_DAY, WARM_UP};
 use self::leader::{Leader, Usage, WINDOW};
@@ -234,10 +233,6 @@ impl Chain {
             }
         }
     }
-}
-
-fn float(count: usize) -> f64 {
-    ratio(count as u64, 1)
 }
 
 #[cfg(test)]

@@ -62,11 +62,10 @@ pub fn generate(seed: u64, shape: TraceShape) -> Trace {
         pods_created: 0,
         nodes_created: 0,
         in_outage: false,
-        zones: header.zones.clone(),
         rng,
         shape,
     };
-    generator.start();
+    generator.start(&header.zones);
     while !generator.is_done() {
         generator.scenario();
     }
@@ -100,7 +99,6 @@ fn header(rng: &mut SplitMix64, seed: u64, regions: usize) -> Header {
 struct Generator {
     rng: SplitMix64,
     shape: TraceShape,
-    zones: Vec<String>,
     topology: Topology,
     events: Vec<Event>,
     /// For each node, its subnet number and how many addresses it has allocated.
@@ -126,9 +124,9 @@ impl Generator {
     }
 
     /// Emits the start event: one to four nodes in each zone, and the first pods.
-    fn start(&mut self) {
+    fn start(&mut self, zones: &[String]) {
         let mut nodes = Vec::new();
-        for zone in self.zones.clone() {
+        for zone in zones {
             for _ in 0..self.rng.between(1, 4) {
                 nodes.push(self.new_node(zone.clone()));
             }

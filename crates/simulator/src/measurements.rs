@@ -253,21 +253,17 @@ impl Measurements {
         self.controller_writes += writes.controller;
         self.drift_writes += writes.drift;
         if let Some(share) = after.in_zone_share {
-            self.in_zone.push(share);
-            self.mean_in_zone_share = self.in_zone.mean();
+            self.mean_in_zone_share = self.in_zone.add(share);
         }
         if let Some(share) = after.in_zone_without_hints {
-            self.in_zone_without_hints.push(share);
-            self.mean_in_zone_share_without_hints = self.in_zone_without_hints.mean();
+            self.mean_in_zone_share_without_hints = self.in_zone_without_hints.add(share);
         }
         if let Some(share) = after.in_region_share {
-            self.in_region.push(share);
-            self.mean_in_region_share = Some(self.in_region.mean());
+            self.mean_in_region_share = Some(self.in_region.add(share));
         }
         if let Some(overload) = after.worst_overload {
             self.worst_overload = self.worst_overload.max(overload);
-            self.overload.push(overload);
-            self.mean_overload = self.overload.mean();
+            self.mean_overload = self.overload.add(overload);
         }
     }
 }
@@ -279,12 +275,10 @@ struct RunningMean {
 }
 
 impl RunningMean {
-    fn push(&mut self, value: f64) {
+    /// Returns the new mean.
+    fn add(&mut self, value: f64) -> f64 {
         self.sum += value;
         self.values += 1.0;
-    }
-
-    fn mean(self) -> f64 {
         self.sum / self.values
     }
 }

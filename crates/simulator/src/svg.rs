@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use zonewise_load::float;
+
 // The layout, in pixels: the width, the margins, the height of a panel, and the gap between two panels.
 const WIDTH: f64 = 960.0;
 const LEFT: f64 = 90.0;
@@ -76,15 +78,15 @@ pub struct Chart<'a, P> {
 impl<P> Chart<'_, P> {
     /// Returns the SVG. Its title, axes and legend are text, so that a screen reader finds them.
     pub fn draw(&self) -> String {
-        let bottom = TOP + f64_of(self.panels.len()) * (PANEL + GAP) - GAP;
+        let bottom = TOP + float(self.panels.len()) * (PANEL + GAP) - GAP;
         let mut svg = svg_header(self, bottom + BOTTOM);
         text(&mut svg, LEFT, 30.0, "start", "title", self.title);
         legend(&mut svg, self.lines);
         let longest = self.lines.iter().map(|line| line.points.len()).max();
         // The time axis is never empty, because `Frame::x` divides by its length.
-        let end = self.interval * f64_of(longest.unwrap_or(0).max(1));
+        let end = self.interval * float(longest.unwrap_or(0).max(1));
         for (number, panel) in self.panels.iter().enumerate() {
-            let top = TOP + f64_of(number) * (PANEL + GAP);
+            let top = TOP + float(number) * (PANEL + GAP);
             let values = self.lines.iter().flat_map(|line| line.points);
             let max = values
                 .filter_map(panel.value)
@@ -153,7 +155,7 @@ fn legend<P>(svg: &mut String, lines: &[ChartLine<'_, P>]) {
         );
         text(svg, end + 8.0, 52.0, "start", "name", name);
         // The width of the name is an estimate: 9 pixels for each character.
-        x = end + 30.0 + 9.0 * f64_of(name.chars().count());
+        x = end + 30.0 + 9.0 * float(name.chars().count());
     }
 }
 
@@ -228,7 +230,7 @@ impl Frame {
             };
             let command = if pen_is_up { 'M' } else { 'L' };
             // A point shows the state at the end of its interval.
-            let x = self.x(self.interval * f64_of(number + 1));
+            let x = self.x(self.interval * float(number + 1));
             let y = self.y(value);
             let _ = write!(path, "{command}{x:.1} {y:.1}");
             pen_is_up = false;
@@ -272,11 +274,6 @@ fn ticks(max: f64, step: f64) -> impl Iterator<Item = f64> {
     (0..=5u8)
         .map(move |number| f64::from(number) * step)
         .take_while(move |tick| *tick <= max)
-}
-
-#[expect(clippy::cast_precision_loss, reason = "no chart has 2^53 points")]
-fn f64_of(count: usize) -> f64 {
-    count as f64
 }
 
 #[cfg(test)]
