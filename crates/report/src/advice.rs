@@ -35,10 +35,10 @@ mod suggestion;
 
 use std::sync::Arc;
 
+use zonewise_files::Problem;
 use zonewise_hints::cluster::facts::signs::ServiceSigns;
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::store::Bypass;
-use zonewise_hints::cluster::usage::byte_rates::ServiceRate;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::cluster::usage::utilization::Utilization;
 use zonewise_hints::planner::keep::Quality;
@@ -56,21 +56,9 @@ use self::propose::Proposer;
 use self::steps::Step;
 use self::suggestion::{Kind, Suggestion};
 use super::facts::measured::Measured;
-use super::input::survey::Depth;
+use super::input::survey::{Depth, Survey};
 use super::trials::dry_run::DryRun;
 use super::trials::figures::ServiceFigures;
-
-/// What is known about a Service beyond the cache.
-#[derive(Default)]
-pub(super) struct Measurements<'a> {
-    pub load: Option<Measured>,
-    /// The bytes by the zones of the clients.
-    pub clients: Option<&'a ServiceRate>,
-    pub signs: ServiceSigns,
-    pub objections: Vec<Objection>,
-    /// Whether the files hold a slice of the Service that could not be read.
-    pub lacks_slice: bool,
-}
 
 pub(super) struct Advice<'a> {
     run: &'a DryRun<'a>,
@@ -103,12 +91,14 @@ pub(super) struct Advice<'a> {
 impl<'a> Advice<'a> {
     /// Builds the part of the advice that a row shows. [`Self::complete`] adds the rest of a full record.
     pub fn new(
+        survey: &Survey<'_>,
         run: &'a DryRun<'a>,
         (now, after): (&ServiceFigures, &ServiceFigures),
-        measurements: &Measurements<'_>,
+        load: Option<&Measured>,
         depth: Depth,
     ) -> Self {
-        let load = measurements.load.as_ref();
+        let signs = survey.signs(run.service, run.before.iter());
+        let clients = survey.traffic.and_then(|it| it.clients(run.service));
         let mut advice = Self {
             run,
             ready: after.ready,
@@ -118,9 +108,9 @@ impl<'a> Advice<'a> {
             is_one_sample: load.is_some_and(|it| it.report.one_sample),
             utilization: run.cpu.pods,
             withholds_for_busy_pods: false,
-            signs: measurements.signs.clone(),
-            objections: measurements.objections.clone(),
-            clients: measurements.clients.map(|rate| Clients::new(run, rate)),
+            objections: survey.objections_by(run.service, &signs),
+            signs,
+            clients: clients.map(|rate| Clients::new(run, rate)),
             load: None,
             demands: Vec::new(),
             proposer: None,
@@ -130,7 +120,11 @@ impl<'a> Advice<'a> {
             findings: Vec::new(),
         };
         // With incomplete files or without a ready endpoint, there are no figures to base advice on.
-        if run.gap.is_some() || measurements.lacks_slice || after.ready == 0 {
+        let lacks_slice = matches!(
+            run.missing,
+            Some(Problem::OtherVersion | Problem::Malformed)
+        );
+        if run.gap.is_some() || lacks_slice || after.ready == 0 {
             return advice;
         }
 

@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 use zonewise_hints::decide::Snapshot;
-use zonewise_hints::decide::policy::{Cover, Net};
+use zonewise_hints::decide::policy::Net;
 use zonewise_hints::settings::Settings;
 use zonewise_hints::words::{Keyword, share};
 use zonewise_load::{
@@ -195,13 +195,13 @@ impl NetReport {
         run: &DryRun<'_>,
         ready: usize,
         evidence: Evidence,
-        mesh: impl FnOnce() -> Option<&'static str>,
+        mesh: Option<&'static str>,
     ) -> Option<Self> {
         // Its owner has taken the Service out, so a missing protection is no fault.
         if run.snapshot.annotations().says_off() {
             return None;
         }
-        let cover = Cover::of(run.snapshot, run.service, run.settings)?;
+        let cover = run.policy.cover?;
         let mut report = Self {
             state: NetState::Watching,
             reason: None,
@@ -221,7 +221,7 @@ impl NetReport {
         } else {
             report.borrowing =
                 evidence.borrowing(run.snapshot, run.service, run.settings, &run.cpu);
-            NetObstacle::of(run, cover, mesh(), evidence.facts)
+            NetObstacle::of(run, cover, mesh, evidence.facts)
         };
 
         if run.gap.is_some() {

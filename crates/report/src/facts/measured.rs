@@ -82,9 +82,9 @@ pub(crate) struct Measured {
 }
 
 impl Measured {
-    /// `gap` is what files lack about the Service.
-    pub fn new(run: &DryRun<'_>, load: ServiceLoad, gap: Option<Problem>) -> Self {
-        let Some(gap) = gap else {
+    pub fn new(run: &DryRun<'_>, load: ServiceLoad) -> Self {
+        // The load of a Service can be measured without the slices of its callers.
+        let Some(gap) = run.missing.filter(|gap| *gap != Problem::NoCallerSlices) else {
             let limit = OverloadLimit::of(
                 run.snapshot,
                 run.service,

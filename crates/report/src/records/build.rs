@@ -1,17 +1,12 @@
 //! Builds the rows of one Service from a survey.
 
-use zonewise_files::Problem;
 use zonewise_hints::settings::Mode;
 
 use super::row::ServiceRow;
-use super::service::{ServiceAnalysis, ServiceReport};
-use crate::advice::Measurements;
+use super::service::ServiceReport;
 use crate::advice::output::DoubtReport;
-use crate::facts::measured::Measured;
 use crate::input::survey::{Depth, Survey};
 use crate::outages::outage::ServiceFallback;
-use crate::safety_net::Evidence;
-use crate::trials::dry_run::DryRun;
 
 impl Survey<'_> {
     /// One row for each address type of the Service `namespace/name`; empty if it is unknown.
@@ -63,39 +58,6 @@ impl Survey<'_> {
             total = rewrites_when_decided(total, &self.rows(&name, Depth::Decisions));
         }
         total
-    }
-
-    /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
-    pub(crate) fn analyze<'r>(&'r self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
-        let mut measurements = Measurements::default();
-        let mut gap = None;
-        if let Some(source) = self.source {
-            // The load of a Service can be measured without the slices of its callers.
-            gap = source
-                .gaps
-                .find(run)
-                .filter(|gap| *gap != Problem::NoCallerSlices);
-            measurements.lacks_slice =
-                matches!(gap, Some(Problem::OtherVersion | Problem::Malformed));
-        }
-        measurements.signs = self.signs(run.service, run.before.iter());
-        measurements.objections = self.objections_by(run.service, &measurements.signs);
-        measurements.clients = self.traffic.and_then(|it| it.clients(run.service));
-        let recommended = self.recommended.and_then(|it| it.get(run.service));
-        let load = self.loads.load(run.service);
-        let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer, run.service);
-        measurements.load = load.map(|load| Measured::new(run, load, gap));
-
-        let mut analysis = ServiceAnalysis::new(
-            run,
-            measurements,
-            evidence,
-            self.traffic,
-            recommended,
-            depth,
-        );
-        analysis.row.size.cores = (self.cores)(run.service);
-        analysis
     }
 }
 

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure, Utilization};
-use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::words::{busiest, count, share, short_list};
@@ -293,8 +292,7 @@ fn fault(run: &DryRun<'_>, row: &ServiceRow) -> &'static str {
 
 /// An invalid annotation does not end that: a spread of 100 % overrides it.
 fn is_written_by_zonewise(run: &DryRun<'_>) -> bool {
-    let policy = Policy::of(run.snapshot, run.service, run.settings);
-    policy.source.is_some() && !run.is_excluded && run.may_be_active()
+    run.policy.source.is_some() && !run.is_excluded && run.may_be_active()
 }
 
 /// The command after which all pods share the traffic. `None` if no setting of the Service does that.

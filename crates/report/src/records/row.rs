@@ -8,7 +8,6 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::usage::utilization::Pressure;
-use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::decide::{Decision, Verdict};
 use zonewise_hints::planner::reason::{Reason, ReasonName};
 use zonewise_hints::settings::Mode;
@@ -187,7 +186,7 @@ impl ServiceRow {
             None => (now.effect(run), after.effect(run)),
         };
         let without_hints = now.report_without_hints();
-        let policy = Policy::of(run.snapshot, run.service, run.settings);
+        let policy = &run.policy;
         let count_only_answered = |report: &mut QualityReport| {
             if let Some(planned) = &mut report.in_zone_share
                 && let Some(without_hints) = without_hints.in_zone_share

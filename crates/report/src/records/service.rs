@@ -11,15 +11,13 @@ use super::category::Category;
 use super::diagnosis::Diagnosis;
 use super::row::ServiceRow;
 use super::spread::SpreadReport;
+use crate::advice::Advice;
 use crate::advice::output::{DemandReport, LoadRemedy, PlacementStep, RemedyReport};
-use crate::advice::{Advice, Measurements};
-use crate::facts::measured::MeasuredDetails;
+use crate::facts::measured::{Measured, MeasuredDetails};
 use crate::facts::slices::SliceReport;
 use crate::facts::weights::{CallerReport, WeightsReport};
 use crate::facts::{node_notes, notes, unfit_nodes};
-use crate::input::recommended::Recommended;
-use crate::input::survey::Depth;
-use crate::input::traffic::TrafficTable;
+use crate::input::survey::{Depth, Survey};
 use crate::outages::outage::OutageReport;
 use crate::safety_net::{Evidence, NetReport};
 use crate::trials::dry_run::DryRun;
@@ -133,33 +131,34 @@ pub(crate) struct ServiceAnalysis<'a> {
     fit: Option<Fit>,
 }
 
-impl<'a> ServiceAnalysis<'a> {
-    pub fn new(
-        run: &'a DryRun<'a>,
-        measurements: Measurements<'a>,
-        evidence: Evidence,
-        traffic: Option<&TrafficTable>,
-        recommended: Option<&Recommended>,
-        depth: Depth,
-    ) -> Self {
+impl Survey<'_> {
+    /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
+    pub(crate) fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
         let now = ServiceFigures::now(run);
         let after = ServiceFigures::after(run);
-        let advice = Advice::new(run, (&now, &after), &measurements, depth);
-        let (measured, fit) = match measurements.load {
+        let load = self.loads.load(run.service);
+        let evidence = Evidence::of(&run.cpu, load.as_ref(), self.observer, run.service);
+        let load = load.map(|load| Measured::new(run, load));
+        let advice = Advice::new(self, run, (&now, &after), load.as_ref(), depth);
+        let (measured, fit) = match load {
             Some(load) => (Some(load.report), load.fit),
             None => (None, None),
         };
-        let net = NetReport::of(run, now.ready, evidence, || advice.mesh());
-        let row = ServiceRow::new(run, (&now, &after), net, &advice, measured, recommended);
-        Self {
-            row: row.with_traffic(traffic),
+        let net = NetReport::of(run, now.ready, evidence, advice.mesh());
+        let recommended = self.recommended.and_then(|it| it.get(run.service));
+        let mut row = ServiceRow::new(run, (&now, &after), net, &advice, measured, recommended);
+        row.size.cores = (self.cores)(run.service);
+        ServiceAnalysis {
+            row: row.with_traffic(self.traffic),
             now,
             after,
             advice,
             fit,
         }
     }
+}
 
+impl ServiceAnalysis<'_> {
     pub fn measured_weights(&self) -> Vec<Vec<u64>> {
         self.advice.measured_weights(self.fit.as_ref())
     }

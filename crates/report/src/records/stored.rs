@@ -40,7 +40,7 @@ impl SourceObjects<'_> {
         report.notes.extend(self.gaps.notes(run));
 
         // These figures would rest on what the files lack.
-        if self.gaps.find(run).is_some() {
+        if run.missing.is_some() {
             report.zones.clear();
             report.ports.clear();
             report.port_groups.clear();

@@ -40,6 +40,8 @@ pub(crate) struct DryRun<'a> {
     /// Its requirement is what remains for the annotations of this Service.
     pub data_plane: DataPlane,
     pub cpu: ServiceCpu,
+    /// The policy under the stored slices.
+    pub policy: Policy,
     /// `namespace/name`; empty for slices without a Service.
     pub service: &'a str,
     pub address_type: AddressType,
@@ -60,6 +62,8 @@ pub(crate) struct DryRun<'a> {
     pub needs_write: bool,
     /// Whether the webhook's selectors exclude a slice.
     pub is_excluded: bool,
+    /// What files lack about the Service, even if the decision does not need it.
+    pub missing: Option<Problem>,
     /// Set if files lack what the decision needs. The slices then stay as they are.
     pub gap: Option<Problem>,
     /// Whether files have an object that the Service depends on, but that was skipped. It is set even without an opt-in.
@@ -93,6 +97,7 @@ impl<'a> DryRun<'a> {
             survey,
             data_plane,
             cpu: survey.loads.cpu(service),
+            policy: Policy::of(snapshot, service, settings),
             service,
             address_type,
             applied: vec![Some(unchanged.clone()); before.len()],
@@ -103,6 +108,7 @@ impl<'a> DryRun<'a> {
             before,
             needs_write: false,
             is_excluded: false,
+            missing: None,
             gap: None,
             has_skipped_object: false,
             lacks_other_namespaces: false,
@@ -241,7 +247,7 @@ impl<'a> DryRun<'a> {
     /// The setting that opts the Service in, also if an inherited Overlap skips it.
     pub fn opt_in_source(&self) -> Option<OptInSource> {
         if let Some(Reason::Skipped(_)) = self.overall.reason {
-            return Policy::of(self.snapshot, self.service, self.settings).source;
+            return self.policy.source;
         }
         Some(self.overall.params.as_ref()?.source)
     }
@@ -315,17 +321,17 @@ impl<'a> DryRun<'a> {
 
     /// `zonewise.dev/spread` in percent, if the plan follows it; otherwise 0.
     pub fn fixed_spread(&self) -> u8 {
-        Policy::of(self.snapshot, self.service, self.settings).spread
+        self.policy.spread
     }
 
     /// `None` unless the Service is under the safety net.
     pub fn net(&self) -> Option<Net> {
-        Policy::of(self.snapshot, self.service, self.settings).net
+        self.policy.net
     }
 
     /// Whether the hints are those of the load loop's first step from equal hints.
     pub fn is_in_test(&self) -> bool {
-        Policy::of(self.snapshot, self.service, self.settings).is_in_test(self.snapshot)
+        self.policy.is_in_test(self.snapshot)
     }
 
     /// Whether `--traffic-distribution` would replace Kubernetes' hints.

@@ -19,8 +19,7 @@ impl Survey<'_> {
     /// What the files lack about a Service, as sentences. A row names that only for a Service with
     /// a plan, but the advice to opt in rests on the same objects.
     pub(crate) fn missing_input(&self, service: &str) -> Option<String> {
-        let gaps = &self.source?.gaps;
-        let found = self.by_address_type(service, |run| Some(message(gaps.find(run)?, run)));
+        let found = self.by_address_type(service, |run| Some(message(run.missing?, run)));
         found.into_iter().flatten().next()
     }
 }
@@ -33,11 +32,12 @@ impl<'a> Gaps<'a> {
     /// Leaves the slices as they are, if the Service is planned and the plan needs what is missing.
     pub fn withdraw_decision(&self, run: &mut DryRun<'_>) {
         run.has_skipped_object = self.has_skipped_object(run);
+        run.missing = self.find(run);
         run.lacks_other_namespaces = self.only_namespace.is_some();
         if run.overall.params.is_none() || run.overall.verdict() == Verdict::Kept {
             return;
         }
-        run.gap = self.find(run);
+        run.gap = run.missing;
         if run.gap.is_none() {
             return;
         }
@@ -49,12 +49,12 @@ impl<'a> Gaps<'a> {
     }
 
     /// What the files lack about this Service, the most basic gap first.
-    pub fn find(&self, run: &DryRun<'_>) -> Option<Problem> {
+    fn find(&self, run: &DryRun<'_>) -> Option<Problem> {
         // If the files have no slices at all, they were left out. Otherwise only a Service with a selector must have one.
         let expects_slices = self.no_slices || self.needs_slices(run.service);
         if self.no_nodes {
             Some(Problem::NoNodes)
-        } else if self.has_skipped_object(run) {
+        } else if run.has_skipped_object {
             Some(Problem::OtherVersion)
         } else if run.overall.params.is_none() && self.has(run.service, Problem::Malformed) {
             // With an opt-in, the decision itself stops at a malformed slice.

@@ -9,7 +9,7 @@ use zonewise_hints::cluster::metadata::annotations::{
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
 use zonewise_hints::decide::policy::headroom::Headroom;
-use zonewise_hints::decide::policy::{Cover, OptInSource, configured_threshold};
+use zonewise_hints::decide::policy::{OptInSource, configured_threshold};
 use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
@@ -332,7 +332,7 @@ fn invalid_under_net(run: &DryRun<'_>) -> Option<Box<InvalidValue>> {
     if let Some(Err(invalid)) = own.safety_net.as_ref().or(inherited.safety_net.as_ref()) {
         return Some(invalid.clone());
     }
-    Cover::of(run.snapshot, run.service, run.settings)?;
+    run.policy.cover?;
 
     let spreads = own.spread.iter().chain(&inherited.spread).cloned();
     let mut all: Vec<_> = spreads.filter_map(Result::err).collect();

@@ -1,7 +1,6 @@
 //! Findings about `zonewise.dev/spread`.
 
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
-use zonewise_hints::decide::policy::Policy;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::{Reason, ReasonName};
 
@@ -19,7 +18,7 @@ pub(super) fn even(advice: &Advice<'_>) -> Option<String> {
     );
 
     // The decision does not name an invalid annotation while this spread overrides it.
-    if let Some(reason) = Policy::of(run.snapshot, run.service, run.settings).overridden {
+    if let Some(reason) = &run.policy.overridden {
         sentence = format!("{sentence} {} Correct that first.", reason.cause());
     }
     Some(sentence)
@@ -30,7 +29,7 @@ pub(super) fn even_by_mistake(advice: &Advice<'_>) -> Option<String> {
     if run.fixed_spread() != EVEN || run.snapshot.fixed_spread() == EVEN {
         return None;
     }
-    let reason = Policy::of(run.snapshot, run.service, run.settings).overridden?;
+    let reason = run.policy.overridden.as_ref()?;
     Some(format!(
         "{} The stored hints could do harm, so the pods share the load evenly until you correct that.",
         reason.cause()
