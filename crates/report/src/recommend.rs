@@ -58,7 +58,7 @@ use super::advice::findings::KAFKA;
 use super::cost::{Credit, kubernetes_in_zone};
 use super::input::filter::Filter;
 use super::input::recommended::{Action, Recommended, RecommendedActions};
-use super::input::survey::{Depth, Survey};
+use super::input::survey::Survey;
 use super::lists::bypassed::bypass_caveat;
 use super::preview::PeakLoad;
 
@@ -271,14 +271,14 @@ impl Plan {
     }
 }
 
-/// A choice has only one row, but a credit counts all address types.
+/// The credit of an opted-in Service counts all address types.
 fn credit(survey: &Survey<'_>, choice: &Choice) -> Credit {
     let name = &choice.service;
     if !survey.is_opted_in(name) {
         return Credit::of([&choice.row], None);
     }
     let baseline = kubernetes_in_zone(survey.cluster, survey.settings, name);
-    Credit::of(&survey.rows(name, Depth::Remedies), baseline)
+    Credit::of(&choice.rows, baseline)
 }
 
 /// An unknown data plane is a caveat of the whole report, and stops no action.

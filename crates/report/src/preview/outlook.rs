@@ -56,7 +56,11 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
         loads: Loads::Unknown,
         ..*survey
     };
-    let rows = running.rows(service, Depth::Remedies);
+    let by_type = running.by_address_type(service, |run| {
+        let row = running.analyze(run, Depth::Remedies).row;
+        (row, placement::caveat(run))
+    });
+    let (rows, placement_caveats): (Vec<_>, Vec<_>) = by_type.into_iter().unzip();
 
     let mut traffic_caveats = Vec::new();
     for caveat in rows.iter().flat_map(|row| &row.doubts) {
@@ -72,7 +76,6 @@ pub(crate) fn outlook(survey: &Survey<'_>, service: &str) -> Outlook {
     if objections.contains(&Objection::SessionAffinity) {
         traffic_caveats.push("session affinity keeps clients on their pod".into());
     }
-    let placement_caveats = running.by_address_type(service, placement::caveat);
 
     Outlook {
         protection: protection(&rows),

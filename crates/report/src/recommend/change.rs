@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::json;
-use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
+use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
 use zonewise_hints::cluster::facts::suitability::other_owner;
 use zonewise_hints::cluster::metadata::annotations::{
     FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, TopologyMode,
 };
-use zonewise_hints::cluster::records::service::TrafficDistribution;
+use zonewise_hints::cluster::records::service::{ServiceRecord, TrafficDistribution};
 use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::planner::heuristic::Heuristic;
 
+use crate::input::survey::Survey;
 use crate::preview::traffic_distribution;
 use crate::trials::command;
 
@@ -56,10 +57,19 @@ impl ServiceChange {
         change
     }
 
-    pub(super) fn overlap(opt_in: &[AnnotationChange]) -> Self {
+    /// The annotations that select Overlap for the Service that has this `state` and `record`.
+    pub(super) fn overlap(
+        survey: &Survey<'_>,
+        state: &ServiceState,
+        record: &ServiceRecord,
+    ) -> Self {
+        let opt_in = OptInChange {
+            heuristic: Heuristic::Overlap,
+            requirement: survey.data_plane.requirement.for_annotations(state),
+        };
         Self {
             traffic_distribution: None,
-            annotations: opt_in.iter().cloned().collect(),
+            annotations: opt_in.values(record).into_iter().collect(),
         }
     }
 

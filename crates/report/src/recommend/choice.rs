@@ -23,7 +23,6 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use zonewise_hints::cluster::facts::opt_in_change::OptInChange;
 use zonewise_hints::cluster::facts::suitability::{Objection, other_owner};
 use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
 use zonewise_hints::cluster::records::service::ServiceRecord;
@@ -57,9 +56,11 @@ use crate::preview::{FULL, NoForecast, PeakLoad};
 use crate::records::category::Category;
 use crate::records::diagnosis::Condition;
 use crate::records::row::ServiceRow;
-use crate::records::service::ServiceReport;
+use crate::records::service::{ServiceAnalysis, ServiceReport};
 use crate::records::trouble::Trouble;
 use crate::safety_net::{NetReport, NetState};
+use crate::trials::dry_run::DryRun;
+use crate::trials::gaps::missing_input;
 
 const FEW_PODS: &str = "too few pods";
 const IGNORED: &str = "hints are ignored";
@@ -111,11 +112,7 @@ fn inherited(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<Act
     };
     let then = judge(&annotated, planned, name, Effect::None)?;
     let state = survey.cluster.service(name)?;
-    let opt_in = OptInChange {
-        heuristic: Heuristic::Overlap,
-        requirement: survey.data_plane.requirement.for_annotations(&state),
-    };
-    let change = ServiceChange::overlap(&opt_in.values(state.service.as_deref()?));
+    let change = ServiceChange::overlap(survey, &state, state.service.as_deref()?);
     let message = format!(
         "It inherits Overlap once its Namespace has the annotation. Until then: {}",
         now.verdict.message
@@ -137,7 +134,7 @@ fn inherited(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<Act
     verdict.added_rewrites = rewrites(&then) - rewrites(now);
     verdict.needs_safe_start = then.verdict.needs_safe_start;
     verdict.could_fill_a_pod = then.verdict.why_no_action == Some(WhyNoAction::UnsafeSettings);
-    verdict.lacks_forecast = PeakLoad::measure(survey, name).is_err();
+    verdict.lacks_forecast = now.measure(survey).is_none();
     let steps = then.in_zone();
     verdict.first_step = steps.map(|it| it.first_step);
     verdict.end = steps.map(|it| it.end);
@@ -177,7 +174,10 @@ fn judge(
 ) -> Option<Choice> {
     let snapshot = Snapshot::take(survey.cluster, Some(name));
     let state = snapshot.service()?;
-    let rows = survey.rows(name, Depth::Remedies);
+    let runs = survey.dry_runs(&snapshot, name);
+    let analyses = runs.iter().map(|run| survey.analyze(run, Depth::Remedies));
+    let analyses: Vec<ServiceAnalysis<'_>> = analyses.collect();
+    let rows: Vec<ServiceRow> = analyses.iter().map(|it| it.row.clone()).collect();
     let row = ServiceRow::main(&rows)?.clone();
     let policy = Policy::of(&snapshot, name, survey.settings);
     let is_covered = policy.cover.is_some();
@@ -196,10 +196,9 @@ fn judge(
         state,
         record: state.service.as_deref()?,
         row: &row,
-        trial: OverlapTrial {
-            survey,
-            service: name,
-        },
+        runs: &runs,
+        analyses: &analyses,
+        trial: OverlapTrial::new(&runs),
         load: OnceCell::new(),
     };
     let mut verdict = service.verdict();
@@ -217,7 +216,9 @@ fn judge(
         service: name.clone(),
         verdict,
         effect,
+        load: service.load,
         row,
+        rows,
         if_overruled: None,
         left_out: 0.0,
         threads_gain: None,
@@ -243,6 +244,10 @@ struct Subject<'a> {
     state: &'a ServiceState,
     record: &'a ServiceRecord,
     row: &'a ServiceRow,
+    /// One for each address type.
+    runs: &'a [DryRun<'a>],
+    /// One for each of the `runs`.
+    analyses: &'a [ServiceAnalysis<'a>],
     trial: OverlapTrial<'a>,
     /// Many rules ask for it.
     load: OnceCell<Result<PeakLoad, NoForecast>>,
@@ -285,7 +290,7 @@ impl Subject<'_> {
         if let Some(verdict) = self.exclusion() {
             return verdict;
         }
-        if let Some(missing) = self.survey.missing_input(self.name) {
+        if let Some(missing) = missing_input(self.runs) {
             return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, missing);
         }
         if let Some(verdict) = self.limited_by_device() {
@@ -387,8 +392,9 @@ impl Subject<'_> {
 
     /// The sentences behind a `caveat` of the row.
     fn in_full(&self, caveat: &DoubtReport) -> String {
-        let finding = self.survey.finding(self.name, caveat);
-        finding.unwrap_or_else(|| sentence(&caveat.summary))
+        let mut analyses = self.analyses.iter();
+        let finding = analyses.find_map(|it| it.advice.sentences_of(caveat));
+        finding.map_or_else(|| sentence(&caveat.summary), str::to_owned)
     }
 
     /// Adds the row's problem and its remedies to the `sentences`.
@@ -724,7 +730,7 @@ impl Subject<'_> {
         }
         let remedy = if self.uses_overlap {
             let safe = self.trial.least_safe_spread(&load);
-            format!("set {SPREAD}={}%", safe.map_or(EVEN, |(spread, _)| spread))
+            format!("set {SPREAD}={}%", safe.unwrap_or(EVEN))
         } else {
             // The other heuristics follow only a spread of 100 %.
             format!(

@@ -12,9 +12,10 @@
 //! of the smallest region must be able to carry all traffic, because even the first hints then keep
 //! traffic in its region.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::decide::Snapshot;
@@ -30,13 +31,12 @@ use zonewise_load::{
     MARGIN, STEPS, TEST_RESERVE, TESTS, step_overload, would_be_busy, would_be_nearly_busy_from,
 };
 
-use crate::input::survey::Survey;
 use crate::preview::{FULL, PeakLoad};
 use crate::records::spread::{least_spread, with_fixed_spread};
 use crate::trials::dry_run::DryRun;
 
 /// The hints of Overlap under one fixed spread.
-#[derive(Clone)]
+#[derive(Clone, Copy)]
 pub(super) struct OverlapPlan {
     /// In percent.
     pub spread: u8,
@@ -52,8 +52,6 @@ pub(super) struct OverlapPlan {
     pub learns: bool,
     /// Whether the webhook would give the opted-in Service these hints as a safe start.
     pub starts: bool,
-    /// The annotations that select Overlap.
-    pub opt_in: Vec<AnnotationChange>,
 }
 
 impl OverlapPlan {
@@ -118,9 +116,8 @@ impl OverlapPlan {
         let count = run.rewrite_counter();
         let rewrites = |service, slices| i64::try_from(count(service, slices)).unwrap_or(i64::MAX);
         let service = run.record()?;
-        let opt_in = run.opt_in(Heuristic::Overlap);
         let mut opted_in = service.clone();
-        opt_in.apply(&mut opted_in);
+        run.opt_in(Heuristic::Overlap).apply(&mut opted_in);
         let first_write = run.snapshot.with_service(opted_in.clone());
         Some(Self {
             spread,
@@ -130,7 +127,6 @@ impl OverlapPlan {
             added_rewrites: rewrites(&opted_in, &settled.slices) - rewrites(service, &run.after),
             learns: params.learns(),
             starts: spread == EVEN && would_start(&first_write, run.service, run.settings),
-            opt_in: opt_in.values(service),
         })
     }
 
@@ -162,11 +158,18 @@ fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
 
 /// Plans one Service with Overlap.
 pub(super) struct OverlapTrial<'a> {
-    pub survey: &'a Survey<'a>,
-    pub service: &'a str,
+    /// One for each address type.
+    runs: &'a [DryRun<'a>],
+    /// By the spread and the fixed one. Several rules ask for the same plan.
+    steps: RefCell<BTreeMap<(u8, u8), Option<OverlapPlan>>>,
 }
 
-impl OverlapTrial<'_> {
+impl<'a> OverlapTrial<'a> {
+    pub(super) fn new(runs: &'a [DryRun<'a>]) -> Self {
+        let steps = RefCell::default();
+        Self { runs, steps }
+    }
+
     /// The plan under a `spread` in percent, once the load loop adds none of its own.
     pub(super) fn plan(&self, spread: u8) -> Option<OverlapPlan> {
         self.step(spread, spread)
@@ -174,15 +177,16 @@ impl OverlapTrial<'_> {
 
     /// The plan once the load loop has narrowed its `spread` so far toward the `fixed` one.
     fn step(&self, spread: u8, fixed: u8) -> Option<OverlapPlan> {
-        self.of_all_types(|run: &DryRun<'_>| OverlapPlan::of_step(run, spread, fixed))
+        let plan = || self.of_all_types(|run| OverlapPlan::of_step(run, spread, fixed));
+        let mut steps = self.steps.borrow_mut();
+        *steps.entry((spread, fixed)).or_insert_with(plan)
     }
 
     fn of_all_types(
         &self,
         plan: impl Fn(&DryRun<'_>) -> Option<OverlapPlan>,
     ) -> Option<OverlapPlan> {
-        let plans = self.survey.by_address_type(self.service, plan);
-        let plans = plans.into_iter().flatten();
+        let plans = self.runs.iter().filter_map(plan);
         plans.reduce(|all, next| all.with_other_type(&next))
     }
 
@@ -211,7 +215,7 @@ impl OverlapTrial<'_> {
         if !from.learns {
             return None;
         }
-        let mut present = from.clone();
+        let mut present = *from;
         if from.spread == EVEN {
             let tests = TESTS.into_iter().filter(|it| *it > fixed).chain([fixed]);
             let mut plans = tests.filter_map(|it| self.step(it, fixed));
@@ -227,8 +231,8 @@ impl OverlapTrial<'_> {
             }
         }
         if let Some(raised) = raised
-            && let Some(step) = self
-                .of_all_types(|run: &DryRun<'_>| OverlapPlan::with_spare_cpu(run, fixed, raised))
+            && let Some(step) =
+                self.of_all_types(|run| OverlapPlan::with_spare_cpu(run, fixed, raised))
             && step.is_safe_step_from(&present, weakest)
         {
             present = step;
@@ -241,20 +245,20 @@ impl OverlapTrial<'_> {
 
     /// Like [`OverlapPlan::crowding`], for the hints that zonewise decides without any change.
     pub(super) fn decided_crowding(&self) -> f64 {
-        let all = self.survey.by_address_type(self.service, |run| {
+        let all = self.runs.iter().map(|run| {
             let slices: Vec<&SliceRecord> = run.after.iter().map(Arc::as_ref).collect();
             crowding(&by_port(run.snapshot, &slices, &run.weights()))
         });
-        all.into_iter().fold(1.0, f64::max)
+        all.fold(1.0, f64::max)
     }
 
-    /// The lowest safe spread, and its plan. `None` if only an even load would be safe.
-    pub(super) fn least_safe_spread(&self, load: &PeakLoad) -> Option<(u8, OverlapPlan)> {
+    /// The lowest safe spread. `None` if only an even load would be safe.
+    pub(super) fn least_safe_spread(&self, load: &PeakLoad) -> Option<u8> {
         let mut pods = self.plan(0)?.pods;
         let mut of_region = 1.0;
         // A spread counts the pods of a region, and all clients may be in the smallest one. No
         // rounding suits all regions. Only a spread of 100 % can join them.
-        if self.survey.cluster.capacity().regions().is_some() {
+        if self.runs.first()?.snapshot.capacity().regions().is_some() {
             of_region = self.plan(EVEN - 1)?.crowding;
             pods = 100;
         }
@@ -263,7 +267,9 @@ impl OverlapTrial<'_> {
             return None;
         }
         // Ports can have different pods, so only the plan itself shows that the spread is enough.
-        let plan = self.plan(spread).filter(|it| it.is_safe(load))?;
-        Some((spread, plan))
+        if !self.plan(spread)?.is_safe(load) {
+            return None;
+        }
+        Some(spread)
     }
 }

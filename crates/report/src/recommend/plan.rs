@@ -26,9 +26,9 @@ use super::effect::Effect;
 use super::rank;
 use super::verdict::Choice;
 use crate::input::filter::Filter;
-use crate::input::survey::Survey;
+use crate::input::survey::{Depth, Survey};
 use crate::lists::weights::sizes;
-use crate::preview::PeakLoad;
+use crate::records::build::rewrites_when_decided;
 
 /// A Namespace for which the plan has no annotation.
 #[derive(Debug, Serialize)]
@@ -101,6 +101,8 @@ impl Plan {
             }
         }
 
+        let stored_rewrites = survey.cluster.all_rewrites().slices;
+
         // 1. A Namespace that drops out leaves its places to the others, so they are picked again.
         let mut choices: BTreeMap<Arc<str>, Choice> = BTreeMap::new();
         let cluster = loop {
@@ -112,7 +114,7 @@ impl Plan {
                     choices.extend(choice.map(|it| (name.clone(), it)));
                 }
             }
-            let declined = declined(survey, &cluster, &annotated, &choices);
+            let declined = declined(survey, &cluster, &annotated, &choices, stored_rewrites);
             if declined.is_empty() {
                 break cluster;
             }
@@ -127,7 +129,7 @@ impl Plan {
         let mut choices: Vec<Choice> = choices.into_values().collect();
         let sizes = sizes(choices.iter().map(|it| &it.row));
         rank::sort(survey, &sizes, &mut choices);
-        limit_rewrites(survey, &cluster, &mut choices);
+        limit_rewrites(survey, &cluster, &mut choices, stored_rewrites);
         Self {
             cluster,
             annotated,
@@ -215,12 +217,13 @@ fn declined(
     planned: &Cluster,
     annotated: &BTreeSet<String>,
     choices: &BTreeMap<Arc<str>, Choice>,
+    stored_rewrites: u32,
 ) -> Vec<WithoutAnnotation> {
     // The leader can't skip these Services, so nothing else keeps them within the limit.
     let is_taken_over = |it: &&Choice| it.effect == Effect::TakenOver;
     let taken_over = choices.values().filter(is_taken_over);
     let added = taken_over.map(|it| it.verdict.added_rewrites).sum();
-    let has_room = fits_rewrite_limit(survey.cluster.all_rewrites().slices.into(), added);
+    let has_room = fits_rewrite_limit(stored_rewrites.into(), added);
 
     let all: Vec<&Choice> = choices.values().collect();
     let mut declined = Vec::new();
@@ -298,7 +301,7 @@ fn is_too_uneven(survey: &Survey<'_>, planned: &Snapshot<'_>, choice: &Choice) -
         return false;
     };
     // Without a safe start, the load loop suspects the busiest pods of being slow.
-    let load = PeakLoad::measure(survey, &choice.service).ok();
+    let load = choice.measure(survey);
     let raised = load.and_then(|it| it.if_slower(1.0 + overload).raised_threshold(planned));
     raised.is_none_or(|it| overload > it.as_fraction())
 }
@@ -325,14 +328,19 @@ fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
 }
 
 /// Withdraws the first own opt-in beyond the limit, and all later ones that add rewrites.
-fn limit_rewrites(survey: &Survey<'_>, planned: &Cluster, choices: &mut [Choice]) {
+fn limit_rewrites(
+    survey: &Survey<'_>,
+    planned: &Cluster,
+    choices: &mut [Choice],
+    stored_rewrites: u32,
+) {
     let adds_own = |it: &Choice| it.verdict.added_rewrites > 0 && !it.is_by_annotation();
     if !choices.iter().any(adds_own) {
         return;
     }
     let inherited = choices.iter().filter(|it| it.is_by_annotation());
     let mut total: i64 = inherited.map(|it| it.verdict.added_rewrites).sum();
-    total += i64::from(survey.rewrites_when_decided());
+    total += i64::from(decided_rewrites(survey, choices, stored_rewrites));
 
     let mut is_full = false;
     for choice in choices.iter_mut().filter(|it| adds_own(it)) {
@@ -348,4 +356,17 @@ fn limit_rewrites(survey: &Survey<'_>, planned: &Cluster, choices: &mut [Choice]
             choice.effect = beyond;
         }
     }
+}
+
+/// [`rewrites_when_decided`] for the whole cluster, of which the `choices` may be only a part.
+fn decided_rewrites(survey: &Survey<'_>, choices: &[Choice], stored: u32) -> u32 {
+    let chosen: BTreeMap<&str, &Choice> = choices.iter().map(|it| (&*it.service, it)).collect();
+    let mut total = stored;
+    for name in survey.cluster.service_names() {
+        total = match chosen.get(&*name) {
+            Some(choice) => rewrites_when_decided(total, &choice.rows),
+            None => rewrites_when_decided(total, &survey.rows(&name, Depth::Decisions)),
+        };
+    }
+    total
 }

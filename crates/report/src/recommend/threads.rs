@@ -7,7 +7,6 @@ use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use super::choice::choose;
 use super::verdict::{Choice, ThreadsGain};
 use crate::input::survey::Survey;
-use crate::preview::PeakLoad;
 
 /// So much more in zone is worth a statement about the pods' threads.
 const CLEARLY_MORE: f64 = 0.1;
@@ -21,7 +20,7 @@ pub(super) fn threads_gain(
     let name = &choice.service;
     let in_zone = choice.in_zone()?.end;
     // These two conditions only spare a second choice.
-    if 1.0 - in_zone < CLEARLY_MORE || !PeakLoad::measure(survey, name).ok()?.assumes_one_thread {
+    if 1.0 - in_zone < CLEARLY_MORE || !choice.measure(survey)?.assumes_one_thread {
         return None;
     }
     // The Service has overruled the statement of its Namespace, so its owner knows better.

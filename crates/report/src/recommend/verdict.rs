@@ -1,5 +1,6 @@
 //! The result of the choice for one Service.
 
+use std::cell::OnceCell;
 use std::sync::Arc;
 
 use serde::Serialize;
@@ -14,7 +15,7 @@ use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
 use crate::lists::bypassed::bypass_caveat;
-use crate::preview::PeakLoad;
+use crate::preview::{NoForecast, PeakLoad};
 use crate::records::row::ServiceRow;
 
 pub(super) const OPTED_OUT: &str = "opted out";
@@ -158,6 +159,10 @@ pub(super) struct Choice {
     pub service: Arc<str>,
     /// That of the address type with the most ready endpoints.
     pub row: ServiceRow,
+    /// Those of all address types.
+    pub rows: Vec<ServiceRow>,
+    /// Set once a rule has asked for it.
+    pub load: OnceCell<Result<PeakLoad, NoForecast>>,
     pub verdict: ActionVerdict,
     pub effect: Effect,
     /// The traffic in zone with the action that only a guess has ruled out.
@@ -169,6 +174,12 @@ pub(super) struct Choice {
 }
 
 impl Choice {
+    /// The load of its pods, if that is known. The `survey` is the one that it was chosen from.
+    pub(super) fn measure(&self, survey: &Survey<'_>) -> Option<&PeakLoad> {
+        let measure = || PeakLoad::measure(survey, &self.service);
+        self.load.get_or_init(measure).as_ref().ok()
+    }
+
     /// Whether the plan's annotation applies the action.
     pub(super) fn is_by_annotation(&self) -> bool {
         self.effect.gives_overlap()

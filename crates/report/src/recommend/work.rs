@@ -84,7 +84,6 @@ struct Candidate<'a> {
     name: &'a str,
     row: &'a ServiceRow,
     snapshot: Snapshot<'a>,
-    trial: OverlapTrial<'a>,
 }
 
 impl<'a> Candidate<'a> {
@@ -106,10 +105,6 @@ impl<'a> Candidate<'a> {
             name,
             row,
             snapshot,
-            trial: OverlapTrial {
-                survey,
-                service: name,
-            },
         })
     }
 
@@ -185,7 +180,8 @@ impl<'a> Candidate<'a> {
 
     /// The traffic in zone under Overlap with the present pods, if they have the headroom.
     fn planned(&self) -> Option<f64> {
-        let plan = self.trial.plan(self.snapshot.fixed_spread())?;
+        let runs = self.survey.dry_runs(&self.snapshot, self.name);
+        let plan = OverlapTrial::new(&runs).plan(self.snapshot.fixed_spread())?;
         Some(plan.quality.in_zone)
     }
 
@@ -198,8 +194,10 @@ impl<'a> Candidate<'a> {
             return Some(self.planned()?.max(decided));
         }
         let mean = self.survey.loads.cpu(self.name).pods?.mean_fullness()?;
-        let present = self.trial.plan(spread)?;
-        let narrowed = self.trial.in_zone_after(&present, fixed, mean, None);
+        let runs = self.survey.dry_runs(&self.snapshot, self.name);
+        let trial = OverlapTrial::new(&runs);
+        let present = trial.plan(spread)?;
+        let narrowed = trial.in_zone_after(&present, fixed, mean, None);
         Some(narrowed.unwrap_or(present.quality.in_zone))
     }
 

@@ -4,7 +4,6 @@ use zonewise_hints::settings::Mode;
 
 use super::row::ServiceRow;
 use super::service::ServiceReport;
-use crate::advice::output::DoubtReport;
 use crate::input::survey::{Depth, Survey};
 use crate::outages::outage::ServiceFallback;
 
@@ -25,15 +24,6 @@ impl Survey<'_> {
         })
     }
 
-    /// The sentences behind a `caveat` of a row of the Service `namespace/name`.
-    pub(crate) fn finding(&self, service: &str, caveat: &DoubtReport) -> Option<String> {
-        let all = self.by_address_type(service, |run| {
-            let analysis = self.analyze(run, Depth::Remedies);
-            analysis.advice.sentences_of(caveat).map(str::to_owned)
-        });
-        all.into_iter().flatten().next()
-    }
-
     /// What Kubernetes would do with the Service `namespace/name` without zonewise. `None` unless zonewise writes its hints.
     pub fn fallback(&self, service: &str) -> Option<ServiceFallback> {
         if !self.is_opted_in(service) {
@@ -49,15 +39,6 @@ impl Survey<'_> {
         });
         let all = all.into_iter().flatten();
         all.reduce(|one, other| one.or_worse(&other))
-    }
-
-    /// [`rewrites_when_decided`] for the whole cluster.
-    pub fn rewrites_when_decided(&self) -> u32 {
-        let mut total = self.cluster.all_rewrites().slices;
-        for name in self.cluster.service_names() {
-            total = rewrites_when_decided(total, &self.rows(&name, Depth::Decisions));
-        }
-        total
     }
 }
 

@@ -10,18 +10,14 @@ use zonewise_hints::planner::reason::Reason;
 
 use super::dry_run::DryRun;
 use crate::input::known_gaps::Gaps;
-use crate::input::survey::Survey;
 
 /// [`Problem::OtherVersion`] in a few words.
 pub(crate) const SKIPPED: &str = "input has a skipped object";
 
-impl Survey<'_> {
-    /// What the files lack about a Service, as sentences. A row names that only for a Service with
-    /// a plan, but the advice to opt in rests on the same objects.
-    pub(crate) fn missing_input(&self, service: &str) -> Option<String> {
-        let found = self.by_address_type(service, |run| Some(message(run.missing?, run)));
-        found.into_iter().flatten().next()
-    }
+/// What the files lack about the Service of the `runs`, as sentences. A row names that only for a
+/// Service with a plan, but the advice to opt in rests on the same objects.
+pub(crate) fn missing_input(runs: &[DryRun<'_>]) -> Option<String> {
+    runs.iter().find_map(|run| Some(message(run.missing?, run)))
 }
 
 impl<'a> Gaps<'a> {

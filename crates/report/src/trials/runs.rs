@@ -11,13 +11,23 @@ use super::gaps;
 use crate::input::survey::Survey;
 
 impl Survey<'_> {
-    /// An empty `service` selects the slices without a Service. A Service without slices counts as IPv4.
+    /// What `build` makes of each of the [dry runs](Self::dry_runs) of the Service.
     pub(crate) fn by_address_type<T>(
         &self,
         service: &str,
         build: impl Fn(&DryRun<'_>) -> T,
     ) -> Vec<T> {
         let snapshot = Snapshot::take(self.cluster, Some(service));
+        let runs = self.dry_runs(&snapshot, service);
+        runs.iter().map(build).collect()
+    }
+
+    /// An empty `service` selects the slices without a Service. A Service without slices counts as IPv4.
+    pub(crate) fn dry_runs<'r>(
+        &'r self,
+        snapshot: &'r Snapshot<'r>,
+        service: &'r str,
+    ) -> Vec<DryRun<'r>> {
         let slices = match (snapshot.service(), self.source) {
             (Some(state), _) => state.slices.iter().cloned().collect(),
             (None, Some(source)) if service.is_empty() => source.orphans(),
@@ -32,15 +42,15 @@ impl Survey<'_> {
             groups.insert(AddressType::Ipv4, Vec::new());
         }
 
-        let mut results = Vec::new();
+        let mut runs = Vec::new();
         for group in groups {
-            let mut run = DryRun::new(self, service, &snapshot, group);
+            let mut run = DryRun::new(self, service, snapshot, group);
             if let Some(source) = self.source {
                 source.gaps.withdraw_decision(&mut run);
             }
-            results.push(build(&run));
+            runs.push(run);
         }
-        results
+        runs
     }
 
     /// Whether a decision says the same as `warning`, so that a report makes it needless.

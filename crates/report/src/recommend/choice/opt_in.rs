@@ -149,7 +149,7 @@ impl Subject<'_> {
         ActionVerdict {
             lacks_forecast: true,
             first_step: self.row.now.in_zone_share,
-            ..safe_start(plan, &even, "it may gain", about_load)
+            ..self.safe_start(plan, &even, "it may gain", about_load)
         }
     }
 
@@ -161,7 +161,7 @@ impl Subject<'_> {
         load: &PeakLoad,
         reason: &'static str,
     ) -> ActionVerdict {
-        let mut verdict = safe_start(plan, even, reason, &self.in_one_zone(load));
+        let mut verdict = self.safe_start(plan, even, reason, &self.in_one_zone(load));
         // Only under `--region-overload` does the safety of these hints rest on the load.
         if even.crowding > 1.0 {
             verdict.load = Some(*load);
@@ -170,6 +170,26 @@ impl Subject<'_> {
             verdict.reason = "it would gain at a lower load".into();
         }
         verdict
+    }
+
+    /// The action whose first hints are the `even` ones of the safe start.
+    fn safe_start(
+        &self,
+        plan: &OverlapPlan,
+        even: &OverlapPlan,
+        reason: &'static str,
+        about_load: &str,
+    ) -> ActionVerdict {
+        let message = format!(
+            "{about_load} Overlap starts with an even load, and keeps more traffic in zone in steps \
+             that fill no pod."
+        );
+        let change = ServiceChange::overlap(self.survey, self.state, self.record);
+        ActionVerdict {
+            added_rewrites: plan.added_rewrites.max(even.added_rewrites),
+            needs_safe_start: true,
+            ..ActionVerdict::act(Action::Overlap, change, reason, message)
+        }
     }
 
     fn without_safe_start(&self, plan: &OverlapPlan) -> ActionVerdict {
@@ -199,24 +219,5 @@ impl Subject<'_> {
             message = format!("{message} {}", self.in_full(unseen));
         }
         ActionVerdict::none("no safe start", message)
-    }
-}
-
-/// The action whose first hints are the `even` ones of the safe start.
-fn safe_start(
-    plan: &OverlapPlan,
-    even: &OverlapPlan,
-    reason: &'static str,
-    about_load: &str,
-) -> ActionVerdict {
-    let message = format!(
-        "{about_load} Overlap starts with an even load, and keeps more traffic in zone in steps \
-         that fill no pod."
-    );
-    let change = ServiceChange::overlap(&plan.opt_in);
-    ActionVerdict {
-        added_rewrites: plan.added_rewrites.max(even.added_rewrites),
-        needs_safe_start: true,
-        ..ActionVerdict::act(Action::Overlap, change, reason, message)
     }
 }
