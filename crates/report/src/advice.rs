@@ -19,7 +19,7 @@
 //! | verdict | `judge.rs` | a table has the results of a change under each demand. It makes the change a gain, merely safe, or rejected |
 //! | overload | `overload.rs` | *planned* if the weights predict it, and otherwise *unexplained* |
 //! | step | `steps.rs` | an answer to a measurement, with its result under the measured demand |
-//! | finding | `findings.rs`, `findings/` | a code, a severity, a short and a long wording, and the suggestions that it withholds |
+//! | finding | `findings.rs`, `findings/` | a code, a severity, a short and a long wording, and whether it withholds the suggestions |
 
 mod demand;
 pub(super) mod findings;
@@ -40,7 +40,6 @@ use zonewise_hints::cluster::facts::signs::ServiceSigns;
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::store::Bypass;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
-use zonewise_hints::cluster::usage::utilization::Utilization;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::planner::regions::RegionLoad;
@@ -50,10 +49,9 @@ use zonewise_load::{Fit, is_overload, would_be_nearly_busy};
 use self::demand::{AssumedDemand, Clients, MIN_COVERAGE};
 use self::findings::{DATA_PLANE, Finding, RULES, Severity};
 use self::judge::{ChangeVerdict, Source};
-use self::output::DoubtReport;
+use self::output::{DoubtReport, LoadRemedy};
 use self::overload::{Overload, overloaded_region};
 use self::propose::Proposer;
-use self::steps::Step;
 use self::suggestion::{Kind, Suggestion};
 use super::facts::measured::Measured;
 use super::input::survey::{Depth, Survey};
@@ -69,7 +67,6 @@ pub(super) struct Advice<'a> {
     /// The zone whose load fell far below that of the others. The load then shows no demand.
     failing_zone: Option<Arc<str>>,
     is_one_sample: bool,
-    utilization: Option<Utilization>,
     /// Whether a suggestion was dropped because it would make pods busy.
     withholds_for_busy_pods: bool,
     signs: ServiceSigns,
@@ -84,7 +81,7 @@ pub(super) struct Advice<'a> {
     suggestions: Vec<Suggestion>,
     rejected: Vec<Suggestion>,
     /// The steps that the load and the bytes call for.
-    steps: Vec<Step>,
+    steps: Vec<LoadRemedy>,
     findings: Vec<Finding>,
 }
 
@@ -106,7 +103,6 @@ impl<'a> Advice<'a> {
             overloaded_region: None,
             failing_zone: load.and_then(|it| it.failing_zone.clone()),
             is_one_sample: load.is_some_and(|it| it.report.one_sample),
-            utilization: run.cpu.pods,
             withholds_for_busy_pods: false,
             objections: survey.objections_by(run.service, &signs),
             signs,
@@ -179,10 +175,9 @@ impl<'a> Advice<'a> {
     /// Whether the suggestion takes pods from a zone, and would so make pods busy.
     fn takes_spare_cpu(&self, suggestion: &Suggestion) -> bool {
         let overload = suggestion.worst_overload;
+        let pods = self.run.cpu.pods;
         suggestion.kind != Kind::Endpoints
-            && self
-                .utilization
-                .is_some_and(|it| would_be_nearly_busy(&it, overload))
+            && pods.is_some_and(|it| would_be_nearly_busy(&it, overload))
     }
 
     /// Collects the demands that a suggestion must hold under. The measured ones come first, so a rejection names them first.
@@ -304,14 +299,16 @@ impl<'a> Advice<'a> {
         tried
     }
 
-    /// Applies the wanted rules in their order, and drops the suggestions that they withhold.
+    /// Applies the wanted rules in their order, and drops the suggestions if one withholds them.
     fn add_findings(&mut self, is_wanted: impl Fn(Severity) -> bool) {
         let rules = RULES.iter().enumerate();
         for (index, rule) in rules.filter(|(_, rule)| is_wanted(rule.severity)) {
             let Some(sentence) = (rule.find)(self) else {
                 continue;
             };
-            self.suggestions.retain(|it| !(rule.withholds)(it));
+            if rule.withholds {
+                self.suggestions.clear();
+            }
             self.findings.push(Finding {
                 id: findings::RuleId(index),
                 rule,
@@ -362,14 +359,14 @@ impl<'a> Advice<'a> {
     }
 
     /// The steps that the pods' load calls for. Any one of them is enough.
-    fn steps_by_load(&self, proposer: &Proposer<'_>, lasts: bool) -> Vec<Step> {
+    fn steps_by_load(&self, proposer: &Proposer<'_>, lasts: bool) -> Vec<LoadRemedy> {
         match (self.overload, &self.load) {
             (Overload::Planned, _)
                 if !is_overload(proposer.decided.worst_overload, self.run.threshold()) =>
             {
                 // The stored hints overload a pod by the weights, while the decided ones do not.
                 let message = "The stored hints are outdated. The pending ones keep the ceiling, once they are written.";
-                vec![Step::new("Decision", message)]
+                vec![LoadRemedy::new("Decision", message.into(), None)]
             }
             (Overload::Unexplained, Some(load)) => {
                 let mut steps = Vec::from_iter(proposer.follow_load(load, self.is_one_sample));
@@ -384,7 +381,7 @@ impl<'a> Advice<'a> {
         }
     }
 
-    fn pods_by_bytes(&self, proposer: &Proposer<'_>) -> Option<Step> {
+    fn pods_by_bytes(&self, proposer: &Proposer<'_>) -> Option<LoadRemedy> {
         let bytes = self.bytes()?;
         if !bytes.differs || findings::is_daemon_set(self) {
             return None;

@@ -74,7 +74,7 @@ pub use self::outages::dependence::{Borrower, Dependence};
 pub use self::outages::outage::{OutageReport, ServiceFallback, fallback_removal};
 pub use self::preview::{
     Candidate, InZoneGain, LossForecast, NetPreview, NoForecast, Risk, WithoutForecast,
-    may_be_candidate, traffic_distribution,
+    may_be_candidate,
 };
 pub use self::recommend::{
     ChangeCommands, Gain, Gains, InheritedOverlap, NamespaceGains, NamespaceOptIn, Recommendation,

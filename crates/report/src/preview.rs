@@ -34,7 +34,7 @@ use zonewise_hints::decide::policy::headroom::cached_ready_pods;
 use zonewise_hints::words;
 use zonewise_load::{Moment, NamespaceLoad, Silence, Timing, Tracker};
 
-pub use self::candidates::{Candidate, may_be_candidate, traffic_distribution};
+pub use self::candidates::{Candidate, may_be_candidate};
 pub use self::caveats::Caveat;
 use self::caveats::PodCaveat;
 use self::demand::Demand;

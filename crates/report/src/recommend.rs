@@ -322,6 +322,7 @@ impl Choice {
                  ask again."
             );
         }
+        let bytes = survey.traffic.and_then(|it| it.bytes(&self.service));
         ServiceAction {
             by_annotation: is_annotated && self.is_by_annotation(),
             bypass: bypass.map(|it| it.summary.clone()),
@@ -330,7 +331,7 @@ impl Choice {
             overruled: [],
             remedy,
             is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
-            has_upper_estimate: self.upper_bytes(survey).is_some(),
+            has_upper_estimate: bytes.is_some_and(|it| it.upper.is_some()),
             namespace: namespace.into(),
             name: name.into(),
             share: sizes.share(&self.service),

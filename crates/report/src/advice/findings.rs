@@ -46,7 +46,7 @@ mod cpu;
 mod data_plane;
 mod nodes;
 mod own_zone;
-pub(crate) mod spread;
+mod spread;
 
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 use zonewise_hints::cluster::facts::suitability::{Mesh, Objection};
@@ -68,7 +68,6 @@ use super::Advice;
 use super::demand::{is_on_every_node, is_stateful, ready};
 use super::judge::{ChangeVerdict, Source};
 use super::overload::Overload;
-use super::suggestion::Suggestion;
 use crate::facts::notes;
 use crate::trials::command::quoted;
 
@@ -95,8 +94,8 @@ pub(super) struct Rule {
     pub summary: &'static str,
     /// The fact and the next step as sentences, if the rule applies.
     pub find: fn(&Advice<'_>) -> Option<String>,
-    /// The suggestions that it withholds.
-    pub withholds: fn(&Suggestion) -> bool,
+    /// Whether it withholds the suggestions.
+    pub withholds: bool,
 }
 
 /// The position of a rule in [`RULES`]. Several rules can have the same code.
@@ -120,10 +119,7 @@ const fn rule(
         severity,
         summary,
         find,
-        withholds: match severity {
-            Severity::Blocker | Severity::Futile => |_| true,
-            _ => |_| false,
-        },
+        withholds: matches!(severity, Severity::Blocker | Severity::Futile),
     }
 }
 
@@ -205,8 +201,8 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, "Excluded", "excluded by the webhook's selectors", excluded_before_opt_in),
     rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, invalid_annotation),
     rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
-    rule(Blocker, KUMA_MESH, "Kuma ignores hints", |it| bypass::mesh(it, KUMA_MESH, "Kuma")),
-    rule(Blocker, CONSUL_MESH, "Consul ignores hints", |it| bypass::mesh(it, CONSUL_MESH, "Consul")),
+    rule(Blocker, KUMA_MESH, "Kuma ignores hints", |it| bypass::mesh(it, KUMA_MESH, "a Kuma")),
+    rule(Blocker, CONSUL_MESH, "Consul ignores hints", |it| bypass::mesh(it, CONSUL_MESH, "a Consul")),
     rule(Blocker, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
     rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),
@@ -223,17 +219,17 @@ pub(super) static RULES: &[Rule] = {
     rule(Futile, "StatefulSetInOneZone", "hints can't help pods in one zone", stateful_set_in_one_zone),
     Rule {
         // These pods can move, so the suggestions that add or move pods stay.
-        withholds: |_| false,
+        withholds: false,
         ..rule(Futile, "OneZone", "hints alone can't help pods in one zone", one_zone)
     },
     rule(Risk, LENT_POD, LOSES_TRAFFIC, own_zone::lent_pod),
     rule(Risk, "TakeoverOverloads", "by the measured load, the new hints overload a pod", cpu::takeover_overloads),
     Rule {
-        withholds: |_| true,
+        withholds: true,
         ..rule(Caveat, "OutdatedHints", "the stored hints are outdated", outdated_hints)
     },
     Rule {
-        withholds: |_| true,
+        withholds: true,
         ..rule(Caveat, "DaemonSet", "one pod on each node", daemon_set)
     },
     rule(Caveat, "StoredLentPod", "a pod behind a node port serves only other zones", own_zone::stored_lent_pod),

@@ -12,7 +12,6 @@ use zonewise_hints::words::{Keyword, share};
 use super::Advice;
 use super::demand::{Clients, MIN_COVERAGE};
 use super::findings::{self, Severity};
-use super::steps::LEARNING;
 use super::suggestion::{CONSTRAINT, Kind, MAX_LISTED_ZONES, Pods, Suggestion};
 use crate::trials::figures::QualityReport;
 
@@ -43,7 +42,7 @@ pub struct EndpointsBehind {
 }
 
 /// A step against a measured overload.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LoadRemedy {
     /// `Decision`, `Learning` or `Pods`.
     pub kind: Keyword,
@@ -160,10 +159,6 @@ impl DoubtReport {
 
     pub(crate) fn is_about_bypass(&self) -> bool {
         findings::severity(&self.kind) == Some(Severity::Bypass)
-    }
-
-    pub(crate) fn is_blocker(&self) -> bool {
-        findings::severity(&self.kind) == Some(Severity::Blocker)
     }
 
     /// Whether the traffic may not follow the safety net's hints, or the net can't see its load.
@@ -313,13 +308,7 @@ impl Advice<'_> {
     }
 
     pub fn load_remedies(&self) -> Vec<LoadRemedy> {
-        let remedies = self.steps.iter().map(|step| LoadRemedy {
-            kind: step.kind.into(),
-            conditional: step.kind == LEARNING,
-            message: step.message.clone(),
-            result: step.result.into(),
-        });
-        remedies.collect()
+        self.steps.clone()
     }
 
     /// `None` without client zones.

@@ -12,34 +12,26 @@ use zonewise_load::{TOLERANCE, is_overload, learnable, learned_weights};
 
 use super::demand::AssumedDemand;
 use super::lending::would_lend;
+use super::output::LoadRemedy;
 use super::placement::more_for_own_zones;
 use super::propose::Proposer;
 use super::suggestion::{Pods, in_zones};
 
-/// The kind of the step that lets the loop work. Its result holds only if the load follows the hints.
-pub(super) const LEARNING: &str = "Learning";
-
-pub(super) struct Step {
-    /// The name in JSON.
-    pub kind: &'static str,
-    pub message: String,
-    /// Under the measured demand.
-    pub result: Option<Quality>,
-}
-
-impl Step {
-    pub fn new(kind: &'static str, message: impl Into<String>) -> Self {
+impl LoadRemedy {
+    /// `kind` is the name in JSON. The `result` is that under the measured demand.
+    pub(super) fn new(kind: &'static str, message: String, result: Option<Quality>) -> Self {
         Self {
-            kind,
-            message: message.into(),
-            result: None,
+            kind: kind.into(),
+            conditional: false,
+            message,
+            result: result.into(),
         }
     }
 }
 
 impl Proposer<'_> {
     /// The load loop's own answer to an overload. `None` if the weights do not follow the load.
-    pub fn follow_load(&self, load: &AssumedDemand, is_one_sample: bool) -> Option<Step> {
+    pub fn follow_load(&self, load: &AssumedDemand, is_one_sample: bool) -> Option<LoadRemedy> {
         let params = self.run.overall.params.as_ref();
         if !params.is_some_and(PlanParams::learns) {
             return None;
@@ -57,9 +49,10 @@ impl Proposer<'_> {
             message += " To see whether it lasts, run zonewise explain --live.";
         }
         message += " That helps only if uneven clients cause the overload.";
-        Some(Step {
-            result,
-            ..Step::new(LEARNING, message)
+        Some(LoadRemedy {
+            // The result holds only if the load follows the hints.
+            conditional: true,
+            ..LoadRemedy::new("Learning", message, result)
         })
     }
 
@@ -97,7 +90,7 @@ impl Proposer<'_> {
     }
 
     /// The pods to add so that each zone can serve its own `demand`. `None` if the hints would lend them to other zones.
-    pub fn add_pods(&self, demand: &AssumedDemand) -> Option<Step> {
+    pub fn add_pods(&self, demand: &AssumedDemand) -> Option<LoadRemedy> {
         let pods = self.pods()?;
         let capacity = self.run.snapshot.capacity();
 
@@ -128,9 +121,6 @@ impl Proposer<'_> {
             return None;
         }
         let message = format!("To keep the measured traffic in its zone, add {added}.");
-        Some(Step {
-            result: Some(result),
-            ..Step::new("Pods", message)
-        })
+        Some(LoadRemedy::new("Pods", message, Some(result)))
     }
 }

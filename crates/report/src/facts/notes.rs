@@ -128,9 +128,7 @@ pub(crate) fn for_slices(cluster: &Cluster, slices: &[Value]) -> Vec<String> {
 }
 
 fn ready(slice: &EndpointSlice<Box<str>>) -> impl Iterator<Item = &Endpoint<Box<str>>> {
-    let endpoints = slice.endpoints.items().iter();
-    let endpoints = endpoints.filter_map(|endpoint| endpoint.get());
-    endpoints.filter(|endpoint| endpoint.is_ready())
+    slice.endpoints().filter(|endpoint| endpoint.is_ready())
 }
 
 /// Reports that the figures leave out some slices. If all are ignored, the figures include them.

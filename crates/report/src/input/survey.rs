@@ -144,11 +144,6 @@ impl Survey<'_> {
         self.objections_by(name, &self.signs(name, state.slices.iter()))
     }
 
-    /// The bytes a second that the Service serves.
-    pub(crate) fn served(&self, name: &str) -> Option<f64> {
-        self.traffic?.served(name)
-    }
-
     /// Gives `pick` what a command knows for the picks of an inherited Overlap.
     pub fn picking<T>(&self, pick: impl FnOnce(&PickInput<'_>) -> T) -> T {
         pick(&PickInput {
@@ -160,7 +155,7 @@ impl Survey<'_> {
             signs: &|name, state| self.signs(name, state.slices.iter()),
             is_seen: &|_| true,
             cores: &|name, state| ready_cores(state, self.sampling?.samples.get(split(name).0)?),
-            bytes: &|name| self.served(name),
+            bytes: &|name| self.traffic?.served(name),
             // A forecast moves no place from one Service to another.
             stalled_before: Timestamp::MIN,
         })

@@ -14,7 +14,6 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use zonewise_hints::cluster::facts::suitability::Objection;
-use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::store::{Bypass, Cluster};
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
@@ -71,16 +70,6 @@ pub fn may_be_candidate(cluster: &Cluster, name: &str, settings: &Settings) -> b
             Some(Reason::Skipped(skip)) => skip != Skip::Waiting,
             _ => false,
         }
-}
-
-/// The `trafficDistribution` of the Service `namespace/name`, as its owner has spelled it.
-pub fn traffic_distribution(cluster: &Cluster, name: &str) -> Option<&'static str> {
-    let state = cluster.service(name)?;
-    Some(match state.service.as_ref()?.traffic_distribution? {
-        TrafficDistribution::SameNode => "PreferSameNode",
-        TrafficDistribution::SameZone if state.facts.says_prefer_close => "PreferClose",
-        TrafficDistribution::SameZone => "PreferSameZone",
-    })
 }
 
 impl Survey<'_> {

@@ -9,7 +9,6 @@ use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_load::NetInstallation;
 
 use crate::advice::findings::STAY_OPEN;
-use crate::advice::output::DoubtReport;
 use crate::input::survey::{Depth, Loads, Observer, Survey};
 use crate::records::row::ServiceRow;
 use crate::safety_net::{Effect, placement};
@@ -94,7 +93,7 @@ pub(crate) fn keeps_only_grpc(state: &ServiceState) -> bool {
 fn gain(row: &ServiceRow) -> Option<InZoneGain> {
     let in_zone_now = row.without_hints.in_zone_share?;
     let in_zone_after = row.after.in_zone_share?;
-    if in_zone_after - in_zone_now < MIN_CHANGE || row.doubts.iter().any(DoubtReport::is_blocker) {
+    if in_zone_after - in_zone_now < MIN_CHANGE || row.doubts.iter().any(|it| it.withholds_advice) {
         return None;
     }
     Some(InZoneGain {

@@ -14,7 +14,6 @@ use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::planner::heuristic::Heuristic;
 
 use crate::input::survey::Survey;
-use crate::preview::traffic_distribution;
 use crate::trials::command;
 
 /// Annotations by their keys. `None` removes one.
@@ -130,7 +129,7 @@ impl ServiceSettings {
         // The field alone, on a Service that is left out by default, is its owner's.
         let is_owners = other_owner(name, &state).is_some() && settings.annotations.is_empty();
         if field == Some(TrafficDistribution::SameZone) && !is_owners {
-            settings.traffic_distribution = traffic_distribution(cluster, name);
+            settings.traffic_distribution = command::traffic_distribution(cluster, name);
         }
         settings
     }

@@ -45,7 +45,6 @@ use super::effect::Effect;
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
 use super::verdict::{ActionVerdict, Choice, MORE_CPU, OPTED_OUT, WhyNoAction};
-use crate::advice::findings::spread::ignored_by_kubernetes;
 use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN};
 use crate::advice::output::DoubtReport;
 use crate::cost::Credit;
@@ -557,8 +556,12 @@ impl Subject<'_> {
         }
         if self.snapshot.fixed_spread() == EVEN {
             let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");
-            if let Some(ignored) = ignored_by_kubernetes(self.row.reason_name()) {
-                let message = format!("{message} {ignored}");
+            // An even spread misleads most here, because the traffic stays in its zone.
+            if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
+                let message = format!(
+                    "{message} Kubernetes sets the Service's hints, and ignores that spread. For an \
+                     even load, remove the Service's trafficDistribution."
+                );
                 return Some(ActionVerdict::none("its spread has no effect", message));
             }
             return Some(ActionVerdict::none("its spread is 100%", message));

@@ -26,11 +26,12 @@ pub(super) fn sort(survey: &Survey<'_>, sizes: &Sizes, choices: &mut [Choice]) {
         }
     }
 
-    // An upper estimate counts, so that a low one hides no Service.
+    // The upper estimate counts where the usual one is cut, so that a low one hides no Service.
     let rank = |choice: &Choice| {
         if sizes.basis.weighed_by == Weighing::Bytes
             && let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service))
-            && let Some(upper) = bytes.upper_for_rank()
+            && bytes.is_cut
+            && let Some(upper) = bytes.upper
         {
             return upper / sizes.total;
         }
@@ -40,11 +41,4 @@ pub(super) fn sort(survey: &Survey<'_>, sizes: &Sizes, choices: &mut [Choice]) {
         let order = rank(other).total_cmp(&rank(one));
         order.then(other.left_out.total_cmp(&one.left_out))
     });
-}
-
-impl Choice {
-    /// The upper estimate of the bytes that have a cost, if that is much higher.
-    pub(super) fn upper_bytes(&self, survey: &Survey<'_>) -> Option<f64> {
-        survey.traffic?.bytes(&self.service)?.upper
-    }
 }

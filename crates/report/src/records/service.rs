@@ -176,9 +176,9 @@ impl ServiceAnalysis<'_> {
 
         let after = &self.after;
         // If all ports have the same endpoints, their figures are those of the Service.
-        let (regional, zones, ports) = match <[_; 1]>::try_from(after.ports()) {
-            Ok([all]) => (all.regional, all.zones, Vec::new()),
-            Err(ports) => (None, Vec::new(), ports),
+        let (least_threshold, regional, zones, ports) = match <[_; 1]>::try_from(after.ports()) {
+            Ok([all]) => (all.least_threshold, all.regional, all.zones, Vec::new()),
+            Err(ports) => (None, None, Vec::new(), ports),
         };
         let (message, cause) = match (run.gap, &run.overall.reason) {
             (Some(gap), _) => (gaps::message(gap, run), gaps::message(gap, run)),
@@ -234,7 +234,7 @@ impl ServiceAnalysis<'_> {
             ports_differ,
             worst_overload: self.row.after.worst_overload,
             in_zone_share: self.row.after.in_zone_share,
-            least_threshold: after.least_threshold(),
+            least_threshold,
             load_remedies: advice.load_remedies(),
             demand,
             placement_steps: advice.placement_steps(),

@@ -1,7 +1,6 @@
 //! What keeps the pods of a Service that borrows from filling once zonewise is stopped.
 
 use serde_json::json;
-use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::Cluster;
 
@@ -19,13 +18,7 @@ pub struct DistributionCommands {
 impl DistributionCommands {
     /// For the Service `namespace/name`, which has that field.
     pub fn of(cluster: &Cluster, service: &str) -> Self {
-        let state = cluster.service(service).unwrap_or_default();
-        let record = state.service.as_deref();
-        let value = match record.and_then(|it| it.traffic_distribution) {
-            Some(TrafficDistribution::SameNode) => "PreferSameNode",
-            _ if state.facts.says_prefer_close => "PreferClose",
-            _ => "PreferSameZone",
-        };
+        let value = command::traffic_distribution(cluster, service).unwrap_or("PreferSameZone");
         let set = |value| command::patch(service, &json!({"spec": {"trafficDistribution": value}}));
         Self {
             remove: set(None),

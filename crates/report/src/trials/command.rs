@@ -3,7 +3,9 @@
 use serde::Serialize;
 use zonewise_hints::cluster::facts::opt_in_change::AnnotationChange;
 use zonewise_hints::cluster::parse::selector::is_name;
+use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::split;
+use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::planner::counts::gcd;
 use zonewise_hints::words::printable;
 
@@ -55,6 +57,16 @@ pub(crate) fn patch(service: &str, patch: &serde_json::Value) -> String {
 pub(crate) fn find(service: &str) -> String {
     let target = target(service);
     format!("kubectl get {target} --ignore-not-found -o name")
+}
+
+/// The `trafficDistribution` of the Service `namespace/name`, as its owner has spelled it.
+pub(crate) fn traffic_distribution(cluster: &Cluster, name: &str) -> Option<&'static str> {
+    let state = cluster.service(name)?;
+    Some(match state.service.as_ref()?.traffic_distribution? {
+        TrafficDistribution::SameNode => "PreferSameNode",
+        TrafficDistribution::SameZone if state.facts.says_prefer_close => "PreferClose",
+        TrafficDistribution::SameZone => "PreferSameZone",
+    })
 }
 
 /// The arguments of kubectl that select the Service `namespace/name`.

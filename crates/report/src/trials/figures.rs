@@ -275,11 +275,6 @@ impl ServiceFigures {
         })
     }
 
-    pub fn least_threshold(&self) -> Option<f64> {
-        let [all] = &self.ports[..] else { return None };
-        self.least_threshold_for(all.endpoints.len())
-    }
-
     fn least_threshold_for(&self, endpoints: usize) -> Option<f64> {
         // The formula assumes a single region.
         if self.capacity.regions().is_some() {

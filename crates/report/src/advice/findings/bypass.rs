@@ -5,24 +5,22 @@ use zonewise_hints::cluster::store::Bypass;
 
 use crate::advice::Advice;
 
-/// The finding about the mesh with this `name` and this `code`.
+/// The finding about the mesh with this `code`. Its `name` begins with an article.
 pub(super) fn mesh(advice: &Advice<'_>, code: &str, name: &str) -> Option<String> {
     if advice.mesh() != Some(code) {
         return None;
     }
     Some(format!(
-        "The pods are in a {name} mesh, whose proxies ignore hints, so the figures hold only for \
+        "The pods are in {name} mesh, whose proxies ignore hints, so the figures hold only for \
          clients outside the mesh."
     ))
 }
 
 pub(super) fn istio_mesh(advice: &Advice<'_>) -> Option<String> {
-    if advice.mesh() != Some(super::ISTIO_MESH) {
-        return None;
-    }
-    let sentence = "The pods are in an Istio mesh, whose proxies ignore hints, so the figures hold only for clients outside the mesh. \
-                    For clients in the mesh, use Istio's locality load balancing.";
-    Some(sentence.into())
+    let fact = mesh(advice, super::ISTIO_MESH, "an Istio")?;
+    Some(format!(
+        "{fact} For clients in the mesh, use Istio's locality load balancing."
+    ))
 }
 
 pub(super) fn both_policies_local(advice: &Advice<'_>) -> Option<String> {

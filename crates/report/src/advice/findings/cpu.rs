@@ -87,7 +87,7 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     // The smallest step takes one pod from a zone, and all clients may be in that zone.
     let least_overload = ratio(1, (advice.ready as u64).saturating_sub(1));
     if tuning.spread == EVEN
-        && let Some(mean) = advice.utilization.and_then(|it| it.mean_fullness())
+        && let Some(mean) = advice.run.cpu.pods.and_then(|it| it.mean_fullness())
         && would_be_busy(mean, least_overload)
     {
         return format!(
@@ -165,7 +165,7 @@ pub(super) fn pinned_pods(advice: &Advice<'_>) -> Option<String> {
 }
 
 pub(super) fn utilization(advice: &Advice<'_>) -> Option<String> {
-    let pods = advice.utilization?;
+    let pods = advice.run.cpu.pods?;
 
     let capacity = match &advice.run.cpu.net.sidecar {
         Some(name) => format!("the {} of its container {name}", pods.basis.noun()),
@@ -195,7 +195,7 @@ pub(super) fn busy_pods(advice: &Advice<'_>) -> Option<String> {
     Some(format!(
         "The pods use {} of their CPU capacity on average. Moved pods would bring some near {}, so \
          that is not advised.",
-        share(advice.utilization?.mean_fullness()),
+        share(advice.run.cpu.pods?.mean_fullness()),
         share(Some(BUSY))
     ))
 }
@@ -225,7 +225,7 @@ pub(super) fn target_with_slow_samples(advice: &Advice<'_>) -> Option<String> {
 /// The length of the samples, if they are slow in this way.
 fn slow_seconds(advice: &Advice<'_>, kind: SlowSamples) -> Option<f64> {
     let run = advice.run;
-    let pods = advice.utilization?;
+    let pods = advice.run.cpu.pods?;
     let params = run.overall.params.as_ref()?;
     if SlowSamples::of(run.snapshot, params, pods)? != kind {
         return None;
@@ -278,7 +278,7 @@ pub(super) fn target(advice: &Advice<'_>) -> Option<String> {
         "only Overlap can raise it".to_owned()
     } else if !params.learns() {
         "the weights do not follow the load".to_owned()
-    } else if advice.utilization.is_some() {
+    } else if advice.run.cpu.pods.is_some() {
         format!("the pods have not had enough CPU to spare for {FALL_WINDOWS} windows")
     } else {
         format!(

@@ -2,7 +2,7 @@
 
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
 use zonewise_hints::planner::floor::EVEN;
-use zonewise_hints::planner::reason::{Reason, ReasonName};
+use zonewise_hints::planner::reason::Reason;
 
 use super::super::Advice;
 
@@ -59,18 +59,6 @@ pub(super) fn without_opt_in(advice: &Advice<'_>) -> Option<String> {
     Some(format!(
         "{SPREAD} is {spread}%, which has no effect until the Service is opted in."
     ))
-}
-
-/// The case of [`without_opt_in`] in which an even spread misleads most: the traffic stays in its
-/// zone. Returns that fact and its remedy, if a Service with this `reason` is such a case.
-pub(crate) fn ignored_by_kubernetes(reason: Option<ReasonName>) -> Option<&'static str> {
-    if reason != Some(ReasonName::LeftToKubernetes) {
-        return None;
-    }
-    Some(
-        "Kubernetes sets the Service's hints, and ignores that spread. For an even load, remove \
-         the Service's trafficDistribution.",
-    )
 }
 
 /// An invalid spread that one of 100% overrides. Any other is reported as `InvalidAnnotation`.

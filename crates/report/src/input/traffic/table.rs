@@ -7,11 +7,11 @@ use std::sync::Arc;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::records::slice::EndpointRecord;
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Bypass, Cluster, ServiceState};
 use zonewise_hints::cluster::usage::byte_rates::{
     ByteRates, Flow, MAX_RATE, PodFlows, ServiceRate,
 };
+use zonewise_hints::cluster::{by_namespace, split};
 use zonewise_hints::planner::counts::ratio;
 use zonewise_hints::words::MAX_LISTED;
 
@@ -30,7 +30,7 @@ pub struct TrafficTable {
     clients: HashMap<Arc<str>, ServiceRate>,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct ServiceBytes {
     /// It has no costs, because those depend on the row.
     pub report: TrafficReport,
@@ -42,13 +42,6 @@ pub struct ServiceBytes {
     pub is_cut: bool,
     /// Whether they are taken to ignore hints.
     pub bypasses: bool,
-}
-
-impl ServiceBytes {
-    /// The upper estimate, if the Service ranks by it because the usual one could hide it.
-    pub(crate) fn upper_for_rank(&self) -> Option<f64> {
-        if self.is_cut { self.upper } else { None }
-    }
 }
 
 /// Whether one estimate of bytes or dollars differs enough from a lower one to tell the user. The
@@ -94,11 +87,9 @@ impl TrafficTable {
 
     /// Like [`Self::new`], for the bytes of pods with their directions.
     pub fn of_pods(cluster: &Cluster, flows: &PodFlows, price: Price) -> Self {
-        // The names are sorted, so each chunk has the Services of one namespace.
         let names = cluster.service_names();
         let mut measured = Vec::new();
-        for names in names.chunk_by(|a, b| split(a).0 == split(b).0) {
-            let (namespace, _) = split(&names[0]);
+        for (namespace, names) in by_namespace(&names) {
             if let Some(pods) = flows.serving.get(namespace) {
                 measured.extend(of_namespace(cluster, names, pods, price));
             }
@@ -177,10 +168,8 @@ impl TrafficTable {
         // These bytes did pass through the Service, so all of them count, and none bypasses it.
         let bytes = ServiceBytes {
             served: report.bytes_per_second,
-            upper: None,
-            is_cut: false,
-            bypasses: false,
             report,
+            ..ServiceBytes::default()
         };
         self.services.insert(name, bytes);
     }
@@ -207,11 +196,9 @@ fn of_namespace(
     let entry = |service: &Backends| {
         let bytes = ServiceBytes {
             report: service.report(&owners, price),
-            // It depends on all namespaces, so the caller estimates it.
-            served: 0.0,
-            upper: None,
-            is_cut: false,
             bypasses: service.bypass.is_some(),
+            // What it serves depends on all namespaces, so the caller estimates that.
+            ..ServiceBytes::default()
         };
         (service.key.clone(), bytes, service.own_part(&owners))
     };
