@@ -87,8 +87,12 @@ impl ClusterState {
 
         let rows: Vec<ServiceRow> = replica.services(&all, Detail::Rows).await?;
         let covered = NetReports::of(&rows);
+        let net = match replica.summary.safety_net {
+            Some(_) => net_state::check(&covered, true),
+            None => None,
+        };
         let state = Self {
-            net: net_state::of_replica(&replica, &rows).await?,
+            net,
             covered,
             auto_namespaces: Vec::new(),
             fallbacks,

@@ -3,15 +3,11 @@
 use zonewise_client::data_plane::Guess;
 use zonewise_client::docs::doc_url;
 use zonewise_client::finding::{Finding, Status, ok, warning};
-use zonewise_client::status_api::list::Detail;
-use zonewise_hints::cluster::facts::data_plane::DataPlane;
 use zonewise_hints::cluster::store::ServiceState;
-use zonewise_report::{Filter, NetReports, NetState, ServiceRow};
+use zonewise_report::{NetReports, NetState};
 
 use super::opt_ins::OptIns;
 use super::report::count_and_list;
-use crate::replicas::ReplicaError;
-use crate::replicas::live::LiveReplica;
 
 /// `None` if no Service is covered, unless the net `is_on` for the whole cluster.
 pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
@@ -79,19 +75,4 @@ pub(super) async fn with_resets(
     services.retain(|name| !finding.services.contains(name));
     finding.services.extend(services);
     finding
-}
-
-/// The states that a replica reports under the guessed data plane. `rows` are its indexed ones.
-pub(super) async fn of_replica(
-    replica: &LiveReplica,
-    rows: &[ServiceRow],
-) -> Result<Option<Finding>, ReplicaError> {
-    if replica.summary.safety_net.is_none() {
-        return Ok(None);
-    }
-    if replica.data_plane == DataPlane::default() {
-        return Ok(check(&NetReports::of(rows), true));
-    }
-    let rows: Vec<ServiceRow> = replica.services(&Filter::default(), Detail::Rows).await?;
-    Ok(check(&NetReports::of(&rows), true))
 }
