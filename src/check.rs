@@ -215,10 +215,14 @@ async fn add_remaining(
     }
 
     let has_webhook = essentials.scope.is_some();
-    let (cluster, replicas) = decisions(client, options, &installation, has_webhook, &rules).await;
-    if !options.pre {
+    let cluster = if options.pre {
+        ClusterState::read(client, rules().await).await
+    } else {
+        let (cluster, replicas) =
+            decisions(client, options, &installation, has_webhook, &rules).await;
         checks.push(("replicas", replicas));
-    }
+        cluster
+    };
     checks.push(("nodes", cluster.nodes(!options.pre)));
     if options.pre {
         checks.push(("existing-opt-ins", cluster.already_opted_in()));
@@ -290,13 +294,9 @@ async fn decisions(
     has_webhook: bool,
     rules: impl AsyncFn() -> Rules,
 ) -> (ClusterState, Finding) {
-    let unanswered = if options.pre {
-        None
-    } else {
-        match ClusterState::query(client, installation).await {
-            Ok(answered) => return answered,
-            Err(why) => Some(why),
-        }
+    let why = match ClusterState::query(client, installation).await {
+        Ok(answered) => return answered,
+        Err(why) => why,
     };
 
     let rules = rules().await;
@@ -304,24 +304,23 @@ async fn decisions(
     let namespace = &installation.namespace;
     let selector = &installation.selector;
     // A replica may run outside the cluster, or the user may lack access to it. Neither is a problem.
-    let finding = match unanswered {
-        Some(ReplicaError::NoPod(_) | ReplicaError::NoneReady(_)) if rules.is_installed => warning(
+    let finding = match why {
+        ReplicaError::NoPod(_) | ReplicaError::NoneReady(_) if rules.is_installed => warning(
             format!("namespace {namespace} has no ready replica, so {source}"),
             format!("run kubectl -n {namespace} describe deployments,pods -l '{selector}'"),
         )
         .in_outage(Outage::Symptom("no replica answers")),
-        Some(ReplicaError::NoPod(_) | ReplicaError::NoneReady(_)) if !has_webhook => warning(
+        ReplicaError::NoPod(_) | ReplicaError::NoneReady(_) if !has_webhook => warning(
             format!("zonewise does not run in namespace {namespace}, so {source}"),
             "install it, or pass the --namespace in which it runs",
         ),
         // The chart gives the pod of `helm test` no port-forward, so its reader has nothing to ask for.
-        Some(ReplicaError::Forbidden { .. }) if options.test_pod.is_some() => ok(source),
+        ReplicaError::Forbidden { .. } if options.test_pod.is_some() => ok(source),
         // Some proxies pass no port-forward, so only a failed list of the pods counts.
-        Some(why @ ReplicaError::Call { .. }) if installation.pods(client).await.is_err() => {
+        ReplicaError::Call { .. } if installation.pods(client).await.is_err() => {
             failed_read(why).noting(&source)
         }
-        Some(why) => ok(format!("{source}, without asking a replica: {why}")),
-        None => ok(source),
+        _ => ok(format!("{source}, without asking a replica: {why}")),
     };
     (ClusterState::read(client, rules).await, finding)
 }

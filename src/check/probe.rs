@@ -40,11 +40,8 @@ pub(super) enum ProbeOutcome {
     Answered(Responder, u32, Duration),
     /// The dry run succeeded but bypassed zonewise.
     Unanswered,
-    /// The user lacks the permission.
-    Forbidden,
-    NoNamespace,
-    /// The API server rejected the dry run for another reason.
-    Refused(String),
+    /// The dry run failed.
+    Refused(ApiError),
 }
 
 /// Sends the probe. Only a dry run that bypasses zonewise is repeated.
@@ -53,17 +50,12 @@ pub(super) async fn send(client: &Client, namespace: &str, webhook: &Webhook) ->
     let slice = slice(&nonce, &labels(&nonce, webhook));
     for attempt in 1..=MAX_ATTEMPTS {
         let started = Instant::now();
-        let answer = match write(client, namespace, &slice, &nonce).await {
-            Ok(answer) => answer,
-            // Admission plugins also reject with 403. Only the API server's text shows that the cause is RBAC.
-            Err(ApiError::Forbidden(why)) if why.contains("cannot create resource") => {
-                return ProbeOutcome::Forbidden;
+        match write(client, namespace, &slice, &nonce).await {
+            Ok(Some(answered)) => {
+                return ProbeOutcome::Answered(answered, attempt, started.elapsed());
             }
-            Err(ApiError::NotFound(_)) => return ProbeOutcome::NoNamespace,
-            Err(refused) => return ProbeOutcome::Refused(refused.to_string()),
-        };
-        if let Some(answered) = answer {
-            return ProbeOutcome::Answered(answered, attempt, started.elapsed());
+            Ok(None) => {}
+            Err(error) => return ProbeOutcome::Refused(error),
         }
         if attempt < MAX_ATTEMPTS {
             sleep(RETRY_DELAY).await;
@@ -175,16 +167,19 @@ impl ProbeOutcome {
                 )
                 .in_outage(Outage::Symptom("writes bypass zonewise"))
             }
-            Self::Forbidden => warning(
-                format!(
-                    "not checked: needs permission to create endpointslices in namespace {namespace}"
-                ),
-                concat!(
-                    "grant it; the dry run stores nothing: ",
-                    doc_url!("security.md#check-and-the-helm-test")
-                ),
-            ),
-            Self::NoNamespace => failure(
+            // Admission plugins also reject with 403. Only the API server's text shows that the cause is RBAC.
+            Self::Refused(ApiError::Forbidden(why)) if why.contains("cannot create resource") => {
+                warning(
+                    format!(
+                        "not checked: needs permission to create endpointslices in namespace {namespace}"
+                    ),
+                    concat!(
+                        "grant it; the dry run stores nothing: ",
+                        doc_url!("security.md#check-and-the-helm-test")
+                    ),
+                )
+            }
+            Self::Refused(ApiError::NotFound(_)) => failure(
                 format!("there is no namespace {namespace} to send a dry run to"),
                 "pass the namespace of zonewise with --namespace",
             ),
