@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 use tokio::task::JoinError;
 use tower::BoxError;
 
-use super::credential::{Credential, InvalidToken, bearer, secret_header};
+use super::credential::{Credential, InvalidToken, bearer};
 use super::kubeconfig::{ContentError, User, content, is_set};
 use super::oidc::{Oidc, OidcError};
 use super::plugin::{ExecError, Plugin, PluginError};
@@ -154,7 +154,7 @@ fn choose(target: &Target) -> Result<(Source, Credential), UserError> {
     let mut first = Credential::default();
     // A login in the server's URL replaces the user's credentials, and is sent even without TLS.
     if let Some(login) = &target.server.login {
-        first.authorization = Some(secret_header(&login.basic())?);
+        first.authorization = Some(login.header());
         return Ok((Source::Nowhere, first));
     }
     // The kubeconfig's credentials never travel without TLS.
@@ -172,7 +172,7 @@ fn choose(target: &Target) -> Result<(Source, Credential), UserError> {
             name: user.username.clone(),
             password: user.password.clone(),
         };
-        first.authorization = Some(secret_header(&login.basic())?);
+        first.authorization = Some(login.header());
     }
 
     let source = if is_set(&user.token_file) {

@@ -24,7 +24,6 @@ use tokio::time::{sleep, timeout};
 use tower::BoxError;
 use zonewise_hints::words::for_log;
 
-use super::credential::secret_header;
 use super::kubeconfig::{self, AuthProvider, ContentError, FormatError, Named, User, content};
 use super::proxy::{Proxy, ProxyError};
 use super::route::Route;
@@ -198,8 +197,7 @@ impl Oidc {
             encode(refresh_token)
         );
 
-        let login = secret_header(&client.basic()).expect("base64 fits a header");
-        let with_header = post().header(AUTHORIZATION, login);
+        let with_header = post().header(AUTHORIZATION, client.header());
         let (status, answer) = self.send(with_header, form.clone()).await?;
         if status.is_success() {
             return Ok(answer);

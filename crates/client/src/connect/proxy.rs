@@ -16,7 +16,6 @@ use ipnet::IpNet;
 use tokio::net::TcpStream;
 use tower::{BoxError, ServiceExt as _, service_fn};
 
-use super::credential::secret_header;
 use super::url::{Url, UrlError, port};
 
 /// `origin` is the setting that names the proxy.
@@ -101,7 +100,7 @@ impl Proxy {
         if is_http_proxy {
             let mut tunnel = Tunnel::new(proxy, connected);
             if let Some(login) = self.url.login {
-                tunnel = tunnel.with_auth(secret_header(&login.basic())?);
+                tunnel = tunnel.with_auth(login.header());
             }
             return Ok(tunnel.oneshot(server).await?);
         }

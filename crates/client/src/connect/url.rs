@@ -3,7 +3,10 @@
 //! kube 5.0 panics on a server without a scheme, and can quote a proxy's password in an error.
 
 use hyper::Uri;
+use hyper::header::HeaderValue;
 use percent_encoding::percent_decode_str;
+
+use super::credential::secret_header;
 
 /// The message follows the name of the setting.
 #[derive(Debug, thiserror::Error)]
@@ -25,13 +28,11 @@ pub struct Login {
 
 impl Login {
     /// The value of an `Authorization` or `Proxy-Authorization` header.
-    pub(crate) fn basic(&self) -> String {
+    pub(crate) fn header(&self) -> HeaderValue {
         use base64::prelude::*;
         let Self { name, password } = self;
-        format!(
-            "Basic {}",
-            BASE64_STANDARD.encode(format!("{name}:{password}"))
-        )
+        let encoded = BASE64_STANDARD.encode(format!("{name}:{password}"));
+        secret_header(&format!("Basic {encoded}")).expect("base64 fits a header")
     }
 }
 

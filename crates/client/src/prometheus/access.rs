@@ -100,10 +100,7 @@ impl Access {
 impl Authorization {
     /// The header's value, and the token or password.
     fn read(&self) -> Result<(HeaderValue, String), Problem> {
-        let basic = |login: Login| {
-            let header = secret_header(&login.basic()).expect("base64 fits a header");
-            (header, login.password)
-        };
+        let basic = |login: Login| (login.header(), login.password);
         match self {
             Self::Login(login) => Ok(basic(login.clone())),
             Self::TokenFile(file) => read("--prometheus-token-file", file, |text| {
