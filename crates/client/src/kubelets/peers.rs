@@ -212,16 +212,9 @@ impl<'a> Tally<'a> {
                 .entry(namespace.into())
                 .or_default();
             uncorrected.insert(*pod, rate.uncorrected);
-            self.add_correction(namespace, name, Some(*pod), rate);
+            self.add_downloads(namespace, name, Some(*pod), rate);
             if !rate.is_settled() {
                 self.only_young.insert(service);
-            } else if let Some(bytes_per_second) = rate.download {
-                self.downloads.push(Download {
-                    namespace,
-                    workload: name,
-                    serving: Some(*pod),
-                    bytes_per_second,
-                });
             }
         }
     }
@@ -232,36 +225,37 @@ impl<'a> Tally<'a> {
         for rate in rates.into_iter().flatten() {
             self.flows.add_to_rest(rate.flow);
             self.uncorrected.add_to_rest(rate.uncorrected);
-            self.add_correction(namespace, workload.name(), None, rate);
-            // The estimate sets readers aside, so their downloads add nothing to it.
-            if !rate.flow.only_reads()
-                && let Some(bytes_per_second) = rate.download
-            {
-                self.downloads.push(Download {
-                    namespace,
-                    workload: workload.name(),
-                    serving: None,
-                    bytes_per_second,
-                });
-            }
+            self.add_downloads(namespace, workload.name(), None, rate);
         }
     }
 
-    fn add_correction(
+    /// Notes what older peers have taken out of a pod's `rate`, and what may still be a download.
+    fn add_downloads(
         &mut self,
         namespace: &'a str,
         workload: &'a str,
         serving: Option<PodId>,
         rate: Rate,
     ) {
-        let bytes_per_second = rate.uncorrected.received - rate.flow.received;
-        if bytes_per_second > 0.0 {
-            self.corrections.push(Download {
-                namespace,
-                workload,
-                serving,
-                bytes_per_second,
-            });
+        let download = |bytes_per_second| Download {
+            namespace,
+            workload,
+            serving,
+            bytes_per_second,
+        };
+        let taken_out = rate.uncorrected.received - rate.flow.received;
+        if taken_out > 0.0 {
+            self.corrections.push(download(taken_out));
+        }
+
+        let matters = match serving {
+            // A pod that has not settled gets a warning of its own.
+            Some(_) => rate.is_settled(),
+            // The estimate sets readers aside, so their downloads add nothing to it.
+            None => !rate.flow.only_reads(),
+        };
+        if matters && let Some(possible) = rate.download {
+            self.downloads.push(download(possible));
         }
     }
 
