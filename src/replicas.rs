@@ -200,12 +200,8 @@ fn refused(action: String, source: ApiError) -> ReplicaError {
     }
 }
 
-/// The container that runs zonewise.
-pub(crate) fn container(pod: &Pod) -> Option<&Container> {
-    container_of(pod.spec.as_ref()?)
-}
-
-/// A sidecar may come first, so the name that the chart gives the container wins.
+/// The container that runs zonewise. A sidecar may come first, so the name that the chart gives the
+/// container wins.
 fn container_of(spec: &PodSpec) -> Option<&Container> {
     let containers = &spec.containers;
     let named = containers
@@ -233,7 +229,7 @@ impl ReplicaPod {
             return None;
         }
 
-        let container = container(pod)?;
+        let container = container_of(pod.spec.as_ref()?)?;
         let mut ports = container.ports.iter().flatten();
         let port = ports.find(|port| port.name.as_deref() == Some("status"));
         let port = port.and_then(|port| port.container_port.try_into().ok());

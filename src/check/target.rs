@@ -167,12 +167,7 @@ async fn ready_endpoints(client: &Client, service: &ServiceReference) -> Result<
     // A dual-stack pod appears in two slices with different addresses, so pods count by their UID if they have one.
     let mut pods: HashSet<String> = HashSet::new();
     for_each(&slices, labelled, |slice| {
-        let endpoints = slice
-            .wire
-            .endpoints
-            .items()
-            .iter()
-            .filter_map(|item| item.get());
+        let endpoints = slice.wire.endpoints();
         let ready = endpoints.filter(|endpoint| endpoint.is_ready());
         pods.extend(ready.filter_map(|endpoint| {
             let uid = endpoint.target_ref.get().and_then(|pod| pod.uid.text());

@@ -7,10 +7,13 @@ use serde::Serialize;
 
 use crate::api::ApiError;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display)]
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display,
+)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum Status {
+    #[default]
     Ok,
     /// zonewise has no effect or may soon stop working, or the check lacks a permission.
     Warning,
@@ -18,7 +21,7 @@ pub enum Status {
     Failure,
 }
 
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub struct Finding {
     pub status: Status,
     pub message: String,
@@ -51,10 +54,7 @@ pub fn ok(message: impl Into<String>) -> Finding {
     Finding {
         status: Status::Ok,
         message: message.into(),
-        advice: None,
-        services: Vec::new(),
-        outage: None,
-        is_inconclusive: false,
+        ..Finding::default()
     }
 }
 

@@ -29,20 +29,15 @@ pub const DOMAIN: &str = ".zonewise.dev";
 /// The default port of a webhook's Service or URL.
 pub const DEFAULT_PORT: u16 = 443;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 pub enum Kind {
+    #[strum(to_string = "MutatingWebhookConfiguration")]
     Mutating,
+    #[strum(to_string = "ValidatingWebhookConfiguration")]
     Validating,
 }
 
 impl Kind {
-    pub(crate) fn as_str(self) -> &'static str {
-        match self {
-            Self::Mutating => "MutatingWebhookConfiguration",
-            Self::Validating => "ValidatingWebhookConfiguration",
-        }
-    }
-
     pub fn plural(self) -> &'static str {
         match self {
             Self::Mutating => "mutatingwebhookconfigurations",
@@ -64,7 +59,7 @@ impl Resource for WebhookConfiguration {
     type Scope = ClusterResourceScope;
 
     fn kind(kind: &Kind) -> Cow<'_, str> {
-        kind.as_str().into()
+        kind.to_string().into()
     }
 
     fn group(_: &Kind) -> Cow<'_, str> {
@@ -116,7 +111,7 @@ pub struct ConfigurationName {
 
 impl std::fmt::Display for ConfigurationName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} {}", self.kind.as_str(), self.name)
+        write!(f, "{} {}", self.kind, self.name)
     }
 }
 
@@ -139,7 +134,7 @@ impl ConfigurationName {
         let webhooks: Vec<Value> = read.own_webhooks().map(webhook).collect();
         let applied = json!({
             "apiVersion": "admissionregistration.k8s.io/v1",
-            "kind": self.kind.as_str(),
+            "kind": self.kind.to_string(),
             "metadata": {
                 "name": self.name,
                 "uid": read.metadata.uid,

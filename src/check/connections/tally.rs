@@ -1,6 +1,6 @@
 //! Opens the connections, and counts which endpoint answers each.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -75,10 +75,7 @@ async fn ask(service: SocketAddr) -> io::Result<[u8; 4]> {
         stream.read_exact(&mut answer).await?;
         Ok(answer)
     };
-    match timeout(CONNECTION_TIMEOUT, exchange).await {
-        Ok(answer) => answer,
-        Err(_) => Err(ErrorKind::TimedOut.into()),
-    }
+    timeout(CONNECTION_TIMEOUT, exchange).await?
 }
 
 /// Never returns. It ignores errors, because [`ask`] sees and reports them.

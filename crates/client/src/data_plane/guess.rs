@@ -8,6 +8,7 @@ use crate::api::ApiError;
 use crate::finding::Finding;
 
 /// What the DaemonSets and their settings show.
+#[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Guess {
     /// It says nothing about single Services.
@@ -41,15 +42,7 @@ impl Guess {
     pub(super) fn new(finding: Finding) -> Self {
         Self {
             finding,
-            ignoring: IgnoringNodes::None,
-            needs: None,
-            drops_lent_pods: false,
-            refuses_unnamed_zones: false,
-            broken_connections: BrokenConnections::None,
-            remedy_for_resets: None,
-            is_replacement: false,
-            has_kube_proxy: false,
-            unread: None,
+            ..Self::default()
         }
     }
 

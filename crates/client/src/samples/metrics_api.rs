@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -19,7 +19,7 @@ use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::words::{for_log, with_causes};
 
 use super::item_stream;
-use super::pods::PodReader;
+use super::pods::{PodReader, lock};
 use super::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use super::wanted_pods::WantedPods;
 use crate::api::ApiError;
@@ -92,12 +92,8 @@ impl MetricsApi {
 
     /// Starts the list in the newest version that the server has.
     async fn open(&self, namespace: Option<&str>) -> Result<impl AsyncBufRead + use<>, ApiError> {
-        let lock = || {
-            self.fell_back_at
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
-        let has_fallen_back = lock().is_some_and(|at| at.elapsed() < FALLBACK_LASTS);
+        let has_fallen_back =
+            lock(&self.fell_back_at).is_some_and(|at| at.elapsed() < FALLBACK_LASTS);
         let (first, second) = if has_fallen_back {
             (V1_BETA_1, V1)
         } else {
@@ -114,7 +110,7 @@ impl MetricsApi {
             answer => answer?,
         };
         // The second version has answered, so the next call asks it first.
-        *lock() = if has_fallen_back {
+        *lock(&self.fell_back_at) = if has_fallen_back {
             None
         } else {
             Some(Instant::now())
