@@ -200,9 +200,9 @@ impl WebhookConfiguration {
             .filter(|webhook| webhook.calls_zonewise())
     }
 
+    /// The scopes of the webhooks that call zonewise.
     pub fn scopes(&self) -> Vec<Scope> {
-        self.webhooks
-            .iter()
+        self.own_webhooks()
             .map(|webhook| webhook.scope.clone())
             .collect()
     }
@@ -394,6 +394,7 @@ mod tests {
         let read = read(json!({"metadata": {}, "webhooks": all.map(webhook)}));
         let names: Vec<&str> = read.own_webhooks().map(|w| w.name.as_str()).collect();
         assert_eq!(names, ["a.zonewise.dev", "renamed.by.user", "also.by.url"]);
+        assert_eq!(read.scopes().len(), names.len());
     }
 
     #[test]
