@@ -310,10 +310,6 @@ fn answer(
     mut basis: Basis,
     view: &View,
 ) -> Result<(), Failure> {
-    if args.fail_on.contains(&FailOn::Overload) {
-        let decided = survey.list(filter, args.sort(), Depth::Decisions);
-        basis.set_facts(decided.services.iter());
-    }
     let Some(preview) = &basis.preview else {
         return args.show(survey, filter, if_empty, basis);
     };
@@ -333,6 +329,7 @@ fn answer(
     }
     let report = survey.list(filter, args.sort(), Depth::Remedies);
     let rows = report.services.iter();
+    basis.set_facts(rows.clone());
     basis.add_rows(rows.clone(), &report.totals);
     fail_on::check(&args.fail_on, rows, &basis)
 }

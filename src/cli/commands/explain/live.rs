@@ -88,16 +88,16 @@ async fn show(
     if_empty: &str,
     mut basis: Basis,
 ) -> Result<(), Failure> {
-    if args.fail_on.contains(&FailOn::Overload) {
-        let rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
-        basis.set_facts(rows.iter());
-    }
     let announce = |mut rows: Vec<&ServiceRow>| {
         rows.retain(|row| filter.keeps(row));
         args.announce_data_plane(detection, rows.iter().copied().cloned());
         warn_of_failing_load(&replica.summary, rows.iter().copied());
     };
     if !args.is_list() {
+        if args.fail_on.contains(&FailOn::Overload) {
+            let rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
+            basis.set_facts(rows.iter());
+        }
         let load = replica.summary.load.as_ref();
         let measures = load.is_some_and(|it| it.state != LoadState::Off);
         let mut records: Vec<ServiceReport> = replica.services(filter, Detail::Full).await?;

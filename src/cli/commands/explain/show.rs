@@ -37,10 +37,11 @@ impl ExplainArgs {
         survey: &Survey<'_>,
         filter: &Filter,
         if_empty: &str,
-        basis: Basis,
+        mut basis: Basis,
     ) -> Result<(), Failure> {
         if !self.is_list() {
             let (report, rest) = self.records(survey, filter);
+            basis.set_facts(report.services.iter().map(|it| &it.row).chain(&rest));
             return self.show_full(&report, &rest, if_empty, basis);
         }
         let report = survey.list(filter, self.sort(), Depth::Remedies);
