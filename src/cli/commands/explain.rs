@@ -20,7 +20,6 @@ use zonewise_load::NetInstallation;
 use zonewise_report::{Depth, Filter, ServiceRow, Survey};
 
 use self::fail_on::{Basis, FailOn};
-use self::preview::Candidates;
 use self::services::ServiceArgs;
 use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
@@ -32,11 +31,10 @@ use crate::cli::flags::prometheus::PrometheusArgs;
 use crate::cli::flags::repeat::Invocation;
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::{selection, values};
-use crate::cli::reading::invalid;
 use crate::cli::reading::view::data_plane::{self, Interest};
 use crate::cli::reading::view::{Request, View};
 use crate::cli::render;
-use crate::cli::support::{Failure, warn};
+use crate::cli::support::{Failure, ignore_closed_pipe, warn};
 use crate::survey::metrics::Purpose;
 
 /// Explain the decision for each Service
@@ -107,16 +105,6 @@ pub(in crate::cli) struct ExplainArgs {
     price: PriceArgs,
     #[arg(skip)]
     invocation: Invocation,
-    #[arg(skip)]
-    given: GivenFlags,
-}
-
-/// Which flags the user has set, as opposed to their defaults.
-#[derive(Debug, Default)]
-struct GivenFlags {
-    safety_net: bool,
-    /// Any flag that changes a decision. `recommend` has none of these.
-    decisions: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, clap::ValueEnum)]
@@ -154,6 +142,7 @@ impl ExplainArgs {
             replicas: &self.replicas,
             prometheus: &self.prometheus,
             decisions: Some(&self.decisions),
+            nodes: None,
             retention: self.retention(),
             shows_slices: !self.is_list(),
         }
@@ -193,12 +182,8 @@ pub(super) fn run(mut args: ExplainArgs, matches: &clap::ArgMatches) -> Result<(
     let names = args.files.take_names(selection::is_name);
     args.invocation = Invocation::read(matches, &names);
     args.services.selection.add_names(names);
-    args.given = GivenFlags {
-        safety_net: is_given("safety_net"),
-        decisions: DecisionArgs::is_any_given(),
-    };
     // The preview has no answer without metrics, so it waits as long as for any other list.
-    if args.given.safety_net && !is_given("metrics_timeout") {
+    if is_given("safety_net") && !is_given("metrics_timeout") {
         args.metrics_timeout = PAGE_TIMEOUT;
     }
     // clap would drop a requirement of `--live` beside any flag that conflicts with it.
@@ -248,7 +233,7 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     // The preview shows neither bytes nor actions.
     let shows_rows = !args.wants_only_preview(&filter);
     let shows_actions = shows_rows
-        && view.decides_like_recommend(args.given.decisions)
+        && view.decides_like_recommend()
         && !prints_slices
         && view.can_recommend(&filter);
     if is_preview || shows_actions {
@@ -286,11 +271,10 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
         warn(&caveat);
     }
     let if_empty = services::empty_message(&filter, &known, input.as_ref());
-    let basis = Basis {
+    let mut basis = Basis {
         input,
         has_samples: survey.sampling.is_some(),
         bytes,
-        mistakes: find_mistakes(args, &view, &filter),
         preview,
         lacks_settings: view.lacks_settings,
         health: view.surveyor.installation.health,
@@ -298,6 +282,9 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
         stored_rewrites: survey.cluster.all_rewrites().slices,
         ..Basis::default()
     };
+    if args.fail_on.contains(&FailOn::Invalid) {
+        basis.mistakes = view.mistakes(&filter);
+    }
     answer(args, &survey, &filter, &if_empty, basis, &view)
 }
 
@@ -310,17 +297,11 @@ fn answer(
     mut basis: Basis,
     view: &View,
 ) -> Result<(), Failure> {
-    let Some(preview) = &basis.preview else {
-        return args.show(survey, filter, if_empty, basis);
-    };
     let is_alone = args.wants_only_preview(filter);
-    let candidates = Candidates {
-        args,
-        preview,
-        view,
-    };
-    let printed = args.show_preview(&candidates, is_alone);
-    printed.or_else(crate::cli::support::ignore_closed_pipe)?;
+    if let Some(preview) = &basis.preview {
+        let printed = args.show_preview(preview, view, is_alone);
+        printed.or_else(ignore_closed_pipe)?;
+    }
     if !is_alone {
         return args.show(survey, filter, if_empty, basis);
     }
@@ -332,12 +313,4 @@ fn answer(
     basis.set_facts(rows.clone());
     basis.add_rows(rows.clone(), &report.totals);
     fail_on::check(&args.fail_on, rows, &basis)
-}
-
-/// Empty unless `--fail-on invalid` asks for them.
-fn find_mistakes(args: &ExplainArgs, view: &View, filter: &Filter) -> Vec<invalid::Mistake> {
-    if !args.fail_on.contains(&FailOn::Invalid) {
-        return Vec::new();
-    }
-    view.mistakes(filter)
 }

@@ -232,10 +232,11 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
         replicas: &args.replicas,
         prometheus: &args.prometheus,
         decisions: None,
+        nodes: Some(&args.nodes),
         retention: Retention::Records,
         shows_slices: false,
     };
-    let mut view = View::read_with(&request, Some(&args.nodes)).await?;
+    let mut view = View::read(&request).await?;
     let cluster = view.surveyor.cluster.clone();
     let known = cluster.service_names();
     let filter = args.selection.filter(None, Some(&known))?;

@@ -59,6 +59,8 @@ pub(in crate::cli) struct Request<'a> {
     /// `None` if the command has no such flags. The chart's defaults then stand in for a missing
     /// installation.
     pub decisions: Option<&'a DecisionArgs>,
+    /// For a command that has only these of the decision flags.
+    pub nodes: Option<&'a NodeArgs>,
     pub retention: Retention,
     /// Whether the output shows whole slices.
     pub shows_slices: bool,
@@ -105,18 +107,10 @@ pub(in crate::cli) struct InstalledFlags {
 
 impl View {
     pub(in crate::cli) async fn read(request: &Request<'_>) -> Result<Self, Failure> {
-        Self::read_with(request, None).await
-    }
-
-    /// `nodes` is for a command that has only those of the decision flags.
-    pub(in crate::cli) async fn read_with(
-        request: &Request<'_>,
-        nodes: Option<&NodeArgs>,
-    ) -> Result<Self, Failure> {
         let view = if request.files.is_empty() {
-            Box::pin(Self::of_cluster(request, nodes)).await?
+            Box::pin(Self::of_cluster(request)).await?
         } else {
-            Self::of_files(request, nodes).await?
+            Self::of_files(request).await?
         };
         // Beyond the limit on zones, the command refuses to run. Any other obstacle is a part of
         // the report.
@@ -129,12 +123,12 @@ impl View {
         Ok(view)
     }
 
-    async fn of_files(request: &Request<'_>, nodes: Option<&NodeArgs>) -> Result<Self, Failure> {
+    async fn of_files(request: &Request<'_>) -> Result<Self, Failure> {
         let sources = bytes::sources_for_files(request.prometheus, request.cluster).await?;
         let of_chart = DecisionArgs::of_chart();
         let decisions = request.decisions.unwrap_or(&of_chart);
         let mut options = decisions.cluster_options_in(&request.replicas.zonewise_namespace);
-        if let Some(nodes) = nodes {
+        if let Some(nodes) = request.nodes {
             nodes.replace_given(&mut options.store.nodes);
         }
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
@@ -165,7 +159,7 @@ impl View {
     }
 
     /// Lists the cluster, with the installation's settings if there is one.
-    async fn of_cluster(request: &Request<'_>, nodes: Option<&NodeArgs>) -> Result<Self, Failure> {
+    async fn of_cluster(request: &Request<'_>) -> Result<Self, Failure> {
         let selection = request.selection;
         let connection = request.cluster.connect().await;
         let connection = connection.map_err(|failure| selection.suggest_file(failure))?;
@@ -185,7 +179,7 @@ impl View {
         if request.decisions.is_some() && discovery.is_unread() && !is_given("safety_net") {
             options.safety_net = decisions.settings().traffic_distribution.is_none();
         }
-        if let Some(nodes) = nodes {
+        if let Some(nodes) = request.nodes {
             nodes.replace_given(&mut options.store.nodes);
         }
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
@@ -332,9 +326,9 @@ impl View {
     }
 
     /// Whether [`Self::ask_recommend`] can leave out this command's flags for decisions.
-    pub(in crate::cli) fn decides_like_recommend(&self, has_flags: bool) -> bool {
+    pub(in crate::cli) fn decides_like_recommend(&self) -> bool {
         if self.installed.is_some() {
-            return !has_flags;
+            return !DecisionArgs::is_any_given();
         }
         // The chart's defaults replace all settings but those that have shaped the cache.
         let of_chart = DecisionArgs::of_chart().cluster_options_in(&self.own_namespace);

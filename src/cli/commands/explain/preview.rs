@@ -11,8 +11,8 @@ use std::io::{self, Write};
 use zonewise_hints::words;
 use zonewise_report::{Filter, NetPreview, Survey, WithoutForecast};
 
-pub(super) use self::candidates::Candidates;
 use super::{ExplainArgs, ExplainOutput};
+use crate::cli::flags::given::is_given;
 use crate::cli::reading::view::View;
 use crate::cli::render::{self, by_text};
 
@@ -27,7 +27,7 @@ const BY_SAMPLE: &str = "Headroom is that in one sample, so take it at the peak.
 impl ExplainArgs {
     /// Whether the user asks what the safety net would do, and not what an installation does.
     pub(super) fn asks_for_preview(&self) -> bool {
-        self.given.safety_net && self.decisions.cluster_options().safety_net
+        is_given("safety_net") && self.decisions.cluster_options().safety_net
     }
 
     /// Makes the preview of the selected Services. The `view` then has a cluster with what the
@@ -57,10 +57,10 @@ impl ExplainArgs {
     /// Prints the preview as text. Other formats get only the warnings.
     pub(super) fn show_preview(
         &self,
-        candidates: &Candidates<'_>,
+        preview: &NetPreview,
+        view: &View,
         is_alone: bool,
     ) -> io::Result<()> {
-        let preview = candidates.preview;
         let mut warnings = without_forecast(
             "Not enough data",
             &preview.not_judged,
@@ -75,7 +75,7 @@ impl ExplainArgs {
             .iter()
             .any(|it| it.is_at_risk() && !it.has_traffic_caveat);
         if has_risk || !preview.candidates.is_empty() {
-            warnings.extend(candidates.view.unseen_routes());
+            warnings.extend(view.unseen_routes());
         }
         if !self.is_text() {
             for warning in &warnings {
@@ -85,7 +85,7 @@ impl ExplainArgs {
         }
 
         let mut below = Vec::new();
-        candidates.print(&mut below, is_alone)?;
+        candidates::print(&mut below, preview, view, is_alone)?;
         if is_alone {
             self.point_to_recommend(&mut below, &[])?;
         }
