@@ -22,7 +22,7 @@ use zonewise_hints::words;
 use zonewise_report::{IsolatedZoneReport, SCHEMA_VERSION};
 
 use self::installed::InstalledArgs;
-use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::connect::{ClusterArgs, warn_about_commands};
 use crate::cli::flags::files::{self, FileArgs};
 use crate::cli::flags::given::is_given;
 use crate::cli::flags::replicas::ReplicaArgs;
@@ -297,7 +297,7 @@ impl IsolateArgs {
         };
         // Only the reservations come with kubectl commands.
         if !preview.reservations.is_empty() {
-            self.cluster.warn_about_commands();
+            warn_about_commands();
         }
         printed.or_else(ignore_closed_pipe)
     }

@@ -16,7 +16,7 @@ use zonewise_server::config::{
 use zonewise_server::telemetry::{self, LogFormat};
 
 use self::certificates::CertificateArgs;
-use crate::cli::flags::connect::TargetArgs;
+use crate::cli::flags::connect::{CLUSTER_FLAGS, TargetArgs};
 use crate::cli::flags::controller::ControllerArgs;
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::given::is_given;
@@ -130,7 +130,7 @@ struct SourceArgs {
     cluster: TargetArgs,
     /// Files or directories with Nodes, Services and EndpointSlices, separated by commas. They replace the cluster and
     /// are reloaded when they change
-    #[arg(long, value_name = "PATH,...", value_delimiter = ',', conflicts_with_all = ["kubeconfig", "context", "cluster", "user", "server", "token", "as", "as_group"])]
+    #[arg(long, value_name = "PATH,...", value_delimiter = ',', conflicts_with_all = CLUSTER_FLAGS)]
     from_files: Vec<PathBuf>,
     /// For tests: shorten the timeout of each watch, in seconds
     #[arg(long, hide = true, default_value_t = WATCH_TIMEOUT_SECONDS, value_parser = clap::value_parser!(u32).range(1..=i64::from(WATCH_TIMEOUT_SECONDS)))]

@@ -15,7 +15,7 @@ use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 
 use self::run::StripRun;
-use crate::cli::flags::connect::ClusterArgs;
+use crate::cli::flags::connect::{ClusterArgs, given_flags};
 use crate::cli::flags::decisions::{DecisionArgs, OptInArgs};
 use crate::cli::flags::replicas::ReplicaArgs;
 use crate::cli::flags::selection::{SelectionArgs, is_name};
@@ -186,7 +186,7 @@ async fn strip(args: &StripArgs, caller: Caller) -> Result<(), Failure> {
         None => handover::Fallbacks::new(),
     };
     plan.leave_to_auto(|service| fallbacks.get(service).is_some_and(|it| it.has_auto_hints));
-    handover::report(args, caller, &plan, &services, &fallbacks);
+    handover::report(caller, &plan, &services, &fallbacks);
     leftovers::report_spreads(&plan, &services);
     if plan.candidates.is_empty() {
         let text = if plan.leftovers.is_empty() {
@@ -345,8 +345,8 @@ fn kept_suffix(plan: &StripPlan) -> String {
 }
 
 /// A message suffix that names the flags which select the cluster. Empty if there are none.
-fn connection_suffix(args: &StripArgs) -> String {
-    let flags = args.cluster.given_flags();
+fn connection_suffix() -> String {
+    let flags = given_flags();
     if flags.is_empty() {
         return String::new();
     }

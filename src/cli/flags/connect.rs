@@ -12,6 +12,18 @@ use super::given::{is_given, is_running};
 use super::values;
 use crate::cli::support::{Failure, warn};
 
+/// The flags that select a cluster, as kubectl and zonewise name them.
+pub(in crate::cli) const CLUSTER_FLAGS: [&str; 8] = [
+    "kubeconfig",
+    "context",
+    "cluster",
+    "user",
+    "server",
+    "token",
+    "as",
+    "as_group",
+];
+
 /// The flags of `serve`. Its own `--request-timeout` concerns the webhook's requests.
 #[derive(clap::Args)]
 pub(in crate::cli) struct TargetArgs {
@@ -44,7 +56,7 @@ pub(in crate::cli) struct TargetArgs {
 /// Leaves out the values, because one of them may be a token.
 impl std::fmt::Debug for TargetArgs {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_list().entries(self.given()).finish()
+        formatter.debug_struct("TargetArgs").finish_non_exhaustive()
     }
 }
 
@@ -71,22 +83,6 @@ impl TargetArgs {
             as_groups: self.as_group.clone(),
         };
         Ok(ApiConnection::open(&selection, timeout).await?)
-    }
-
-    /// The names of the flags that are set.
-    fn given(&self) -> Vec<&'static str> {
-        let flags = [
-            ("--kubeconfig", self.kubeconfig.is_some()),
-            ("--context", self.context.is_some()),
-            ("--cluster", self.cluster.is_some()),
-            ("--user", self.user.is_some()),
-            ("--server", self.server.is_some()),
-            ("--token", self.token.is_some()),
-            ("--as", self.as_user.is_some()),
-            ("--as-group", !self.as_group.is_empty()),
-        ];
-        let given = flags.into_iter().filter(|(_, is_given)| *is_given);
-        given.map(|(flag, _)| flag).collect()
     }
 }
 
@@ -150,20 +146,22 @@ impl ClusterArgs {
         let file = self.target.kubeconfig.as_deref();
         file.filter(|it| !it.as_os_str().is_empty())
     }
+}
 
-    /// The flags that select the cluster, as in `--context and --as`. Their values may be secret.
-    pub(in crate::cli) fn given_flags(&self) -> String {
-        self.target.given().join(" and ")
-    }
+/// The given flags that select the cluster, as in `--context and --as`. Their values may be secret.
+pub(in crate::cli) fn given_flags() -> String {
+    let given = CLUSTER_FLAGS.into_iter().filter(|id| is_given(id));
+    let flags = given.map(|id| format!("--{}", id.replace('_', "-")));
+    flags.collect::<Vec<_>>().join(" and ")
+}
 
-    /// Warns that the printed kubectl commands lack these flags, so they may hit another cluster.
-    pub(in crate::cli) fn warn_about_commands(&self) {
-        let flags = self.given_flags();
-        if !flags.is_empty() {
-            warn(&format!(
-                "add the same {flags} to any kubectl command that you paste"
-            ));
-        }
+/// Warns that the printed kubectl commands lack these flags, so they may hit another cluster.
+pub(in crate::cli) fn warn_about_commands() {
+    let flags = given_flags();
+    if !flags.is_empty() {
+        warn(&format!(
+            "add the same {flags} to any kubectl command that you paste"
+        ));
     }
 }
 

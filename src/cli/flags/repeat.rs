@@ -6,22 +6,11 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
 use zonewise_hints::words::printable;
 
+use super::connect::CLUSTER_FLAGS;
 use crate::cli::support::{plugin, shell_line};
 
 /// A printed command has its own values for these, or none.
 const REPLACED: [&str; 4] = ["output", "limit", "sort", "fail_on"];
-
-/// The flags that select a cluster, as kubectl and zonewise name them.
-const CLUSTER_FLAGS: [&str; 8] = [
-    "kubeconfig",
-    "context",
-    "cluster",
-    "user",
-    "server",
-    "token",
-    "as",
-    "as_group",
-];
 
 /// A name that no file has. The shell would empty an existing file, which may be an input or the
 /// output for other Services.

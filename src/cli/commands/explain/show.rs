@@ -16,6 +16,7 @@ use super::fail_on::{self, Basis};
 use super::rewrites::warn_of_limit;
 use super::services::cut;
 use super::{ExplainArgs, ExplainOutput, long_form, timeline};
+use crate::cli::flags::connect::warn_about_commands;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
 use crate::cli::render;
@@ -151,7 +152,7 @@ impl ExplainArgs {
             printed.or_else(ignore_closed_pipe)?;
             let mut verdicts = report.services.iter().flat_map(|it| &it.verdict);
             if verdicts.any(|it| it.command.is_some()) {
-                self.cluster.warn_about_commands();
+                warn_about_commands();
             }
         } else {
             print_data(report, self.output, &basis).or_else(ignore_closed_pipe)?;

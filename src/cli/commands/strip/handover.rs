@@ -10,7 +10,7 @@ use zonewise_hints::settings::{Settings, WeightsFrom};
 use zonewise_hints::words;
 use zonewise_report::{DistributionCommands, ServiceFallback};
 
-use super::{Caller, StripArgs, connection_suffix};
+use super::{Caller, connection_suffix};
 use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::support::warn;
 use crate::strip::opt_ins::OptIns;
@@ -62,13 +62,7 @@ pub(super) async fn predict(
 
 /// Prints the Services that borrow, and then those with `Auto`, the highest load first. A Service
 /// with both must lose its field first, because Kubernetes acts on that once `Auto` is gone.
-pub(super) fn report(
-    args: &StripArgs,
-    caller: Caller,
-    plan: &StripPlan,
-    opt_ins: &OptIns,
-    fallbacks: &Fallbacks,
-) {
+pub(super) fn report(caller: Caller, plan: &StripPlan, opt_ins: &OptIns, fallbacks: &Fallbacks) {
     let is_busy = |name: &String| fallbacks.get(name).and_then(|it| it.makes_pods_busy);
     let mut borrowing = Vec::new();
     let mut endangered = Vec::new();
@@ -96,7 +90,7 @@ pub(super) fn report(
     ));
     anstream::eprintln!(
         "To prevent that, make these changes in your manifests, and run them now{}:",
-        connection_suffix(args)
+        connection_suffix()
     );
 
     for name in endangered {

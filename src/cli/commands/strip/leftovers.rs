@@ -37,7 +37,7 @@ pub(super) fn report(
         let more = slices.len() - named.len();
         anstream::eprintln!("  and {more} more; the command below lists all with --dry-run");
     }
-    let connection = super::connection_suffix(args);
+    let connection = super::connection_suffix();
     anstream::eprintln!(
         "zonewise may have set them with other settings. Unless another controller needs them, run this{connection}:\n  {}",
         words::printable(&command(scope, ignored_managers))
