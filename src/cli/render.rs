@@ -164,6 +164,18 @@ pub(super) fn by_text<T: Ord, S: AsRef<str>>(
         .map(|(text, names)| (text, words::short_list(&names)))
 }
 
+/// The values of each key, in the order in which the keys first appear.
+pub(super) fn groups<K: PartialEq, V>(all: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
+    for (key, value) in all {
+        match groups.iter_mut().find(|(other, _)| *other == key) {
+            Some((_, values)) => values.push(value),
+            None => groups.push((key, vec![value])),
+        }
+    }
+    groups
+}
+
 pub(super) fn service_name(row: &ServiceRow) -> String {
     if row.name.is_empty() {
         return "(slices of no Service)".to_owned();

@@ -74,7 +74,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         anstream::eprintln!("{}", words::printable(&note));
     }
     for (problem, advice) in warnings {
-        anstream::eprintln!("warning: {}; {advice}", words::printable(&problem));
+        warn(&format!("{problem}; {advice}"));
     }
     explained
 }

@@ -485,17 +485,9 @@ fn used(zone: &ZoneReport) -> &'static str {
 
 /// Explains the zones where kube-proxy ignores hints, or follows node hints on only some nodes.
 fn exceptions(out: &mut impl Write, zones: &[ZoneReport]) -> io::Result<()> {
-    let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
-    for zone in zones {
-        let Some(sentence) = exception(zone) else {
-            continue;
-        };
-        match groups.iter_mut().find(|(other, _)| *other == sentence) {
-            Some((_, names)) => names.push(&zone.name),
-            None => groups.push((sentence, vec![&zone.name])),
-        }
-    }
-    for (sentence, names) in groups {
+    let zones = zones.iter();
+    let sentences = zones.filter_map(|zone| Some((exception(zone)?, &zone.name)));
+    for (sentence, names) in render::groups(sentences) {
         let text = format!("{}: {sentence}", words::short_list(&names));
         paragraph(out, DIM, Indent::HANGING, &text)?;
     }

@@ -10,6 +10,7 @@ use zonewise_hints::words;
 use zonewise_load::Health;
 use zonewise_report::{
     Category, Depth, Filter, NetPreview, Report, ServiceReport, ServiceRow, Sort, Survey, Totals,
+    uneven_services,
 };
 
 use super::fail_on::{self, Basis};
@@ -174,8 +175,7 @@ impl ExplainArgs {
         if report.services.is_empty() {
             print_empty(out, report, if_empty)?;
         } else if is_wide {
-            let uneven = report.services.iter().filter(|it| it.row.uneven);
-            let uneven: BTreeSet<_> = uneven.map(|it| it.row.key()).collect();
+            let uneven = uneven_services(report.services.iter().map(|it| &it.row));
             long_form::wide(out, report, uneven.len(), basis.savings())?;
         } else {
             long_form::details(out, report)?;

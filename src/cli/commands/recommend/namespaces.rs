@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use zonewise_hints::cluster::metadata::annotations::HEURISTIC;
-use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::FIELD_MANAGER;
 use zonewise_hints::words::{count, short_list};
 use zonewise_report::{
@@ -11,6 +10,7 @@ use zonewise_report::{
 };
 
 use crate::cli::flags::repeat::Invocation;
+use crate::cli::render;
 use crate::cli::support::shell_line;
 
 /// A sentence for each reason why Namespaces get no annotation.
@@ -80,13 +80,7 @@ pub(super) fn progress(state: &InheritedOverlap) -> String {
 
 /// The Services in groups, in the order of each group's largest.
 fn by_reason(skipped: &[SkippedService]) -> String {
-    let mut groups: Vec<(Skip, Vec<&str>)> = Vec::new();
-    for SkippedService { service, reason } in skipped {
-        match groups.iter_mut().find(|(skip, _)| skip == reason) {
-            Some((_, names)) => names.push(service),
-            None => groups.push((*reason, vec![service])),
-        }
-    }
+    let groups = render::groups(skipped.iter().map(|it| (it.reason, &it.service)));
     let parts = groups
         .iter()
         .map(|(skip, names)| format!("{} ({})", short_list(names), skip.brief()));

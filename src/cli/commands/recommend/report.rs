@@ -93,7 +93,7 @@ impl Row {
             text.push_str(" (own setting)");
         }
         text.push_str(&remark(service));
-        let mut row = Group::of(service).row(service.key(), Cell::styled(render::CYAN, text));
+        let mut row = Group(vec![service]).row(service.key(), Cell::styled(render::CYAN, text));
         if service.lacks_forecast {
             row.saving = dollars(None);
         }
@@ -156,25 +156,12 @@ fn remark(service: &ServiceAction) -> String {
 struct Group<'a>(Vec<&'a ServiceAction>);
 
 impl<'a> Group<'a> {
-    fn of(service: &'a ServiceAction) -> Self {
-        Self(vec![service])
-    }
-
     /// The Services without an action. Those with the most traffic between zones come first.
     fn by_reason(recommendation: &'a Recommendation) -> Vec<Self> {
-        let mut groups: Vec<Self> = Vec::new();
-        for service in &recommendation.services {
-            if service.action != Action::None {
-                continue;
-            }
-            match groups
-                .iter_mut()
-                .find(|it| reason(it.0[0]) == reason(service))
-            {
-                Some(group) => group.0.push(service),
-                None => groups.push(Self::of(service)),
-            }
-        }
+        let services = recommendation.services.iter();
+        let unchanged = services.filter(|it| it.action == Action::None);
+        let groups = render::groups(unchanged.map(|it| (reason(it), it)));
+        let mut groups: Vec<Self> = groups.into_iter().map(|(_, all)| Self(all)).collect();
         groups.sort_by(|one, other| {
             let cost = |it: &Self| it.monthly_cost().map_or(0.0, |cost| cost.now);
             let by_cost = cost(other).total_cmp(&cost(one));
