@@ -73,7 +73,7 @@ pub(super) fn run(args: &DemoArgs) -> Result<(), Failure> {
     if args.files.is_empty() {
         return crate::cli::support::block_on(play_sample(args));
     }
-    crate::cli::support::block_on(play_files(args, args.files.read(None)?))
+    crate::cli::support::block_on(play_files(args, args.files.read()?))
 }
 
 /// zonewise runs in the sample cluster, so the page shows the webhook's own cache.
@@ -266,10 +266,10 @@ async fn settle<'a>(
 }
 
 fn show_services(out: &mut impl Write, report: &Report<ServiceRow>) -> io::Result<()> {
-    let rows = report.services.clone();
+    let rows = &report.services;
     let width = render::width();
-    render::rows(out, &rows, &NetReports::of(&report.services), width)?;
-    let uneven = uneven_services(&report.services).len();
+    render::rows(out, rows, &NetReports::of(rows), width)?;
+    let uneven = uneven_services(rows).len();
     render::totals(out, &report.totals, uneven, Savings::default(), width)?;
     render::point_to_recommend(out, "zonewise recommend -f FILE", width)
 }

@@ -322,11 +322,7 @@ fn progress(steps: u64) -> ProgressBar {
 
 /// Every heuristic sees the same events, so this counts only the events of the first heuristic.
 fn events(report: &SimulationReport) -> String {
-    let events = match report.heuristics.first() {
-        Some(first) => first.measurements.total.events,
-        None => 0,
-    };
-    count(events, "event")
+    count(report.heuristics[0].measurements.total.events, "event")
 }
 
 fn count(number: u64, noun: &str) -> String {

@@ -72,7 +72,7 @@ pub(in crate::cli) struct NodeArgs {
     #[arg(long, default_value = REGION_LABEL, value_parser = values::label_key, value_name = "LABEL")]
     region_label: String,
     /// Count only nodes that match this label selector, such as pool=web,!spot
-    #[arg(long, value_parser = values::node_selector, value_name = "SELECTOR")]
+    #[arg(long, value_parser = Selector::parse, value_name = "SELECTOR")]
     capacity_node_selector: Option<Selector>,
 }
 

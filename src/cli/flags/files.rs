@@ -79,8 +79,8 @@ impl FileArgs {
     }
 
     /// Reads the whole objects, and reports on standard error what it skips.
-    pub(in crate::cli) fn read(&self, namespace: Option<&str>) -> Result<Input, Failure> {
-        let input = Input::read(&self.paths(), self.rules(), namespace)?;
+    pub(in crate::cli) fn read(&self) -> Result<Input, Failure> {
+        let input = Input::read(&self.paths(), self.rules(), None)?;
         report_skipped(&input.skipped);
         Ok(input)
     }

@@ -8,7 +8,6 @@ use zonewise_client::duration::HumanDuration;
 use zonewise_client::prometheus::load_query;
 use zonewise_hints::cluster::metadata::annotations::{CpuTarget, parse_overload_threshold};
 use zonewise_hints::cluster::parse::selector;
-use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::capacity::Measure;
 use zonewise_hints::planner::decimal;
@@ -241,10 +240,6 @@ pub(in crate::cli) fn label_value(text: &str) -> Result<String> {
         "{text:?} is not a label value; use at most 63 letters, digits, dashes, underscores and dots"
     );
     Ok(text.to_owned())
-}
-
-pub(in crate::cli) fn node_selector(text: &str) -> Result<Selector> {
-    Ok(Selector::parse(text)?)
 }
 
 /// A decimal between 0 and 1, in millionths.

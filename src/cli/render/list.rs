@@ -161,8 +161,9 @@ fn unmeasured(rows: &[ServiceRow], has_loads: bool) -> Vec<String> {
 fn list_table<'a>(rows: &'a [ServiceRow], nets: &NetReports) -> Table<'a, ServiceRow> {
     let fullest = |row: &ServiceRow| nets.get(&row.key())?.fullest;
     let planned = |row: &ServiceRow| figures(row.now, row.after, row.changes);
+    let names = Column::left("NAMESPACE/NAME").overflow(Overflow::OwnLine);
     let mut table = Table::of(rows)
-        .with(name_column(), name)
+        .with(names, name)
         .with(Column::left(OPT_IN), |row| match &row.requested {
             _ if nets.get(&row.key()).is_some() => "safety net",
             Some(name) => heuristic(name),
@@ -189,16 +190,12 @@ fn list_table<'a>(rows: &'a [ServiceRow], nets: &NetReports) -> Table<'a, Servic
         None => planned(row).busiest,
     });
     if rows.iter().any(|row| row.traffic.is_some()) {
-        table = table.with(Column::left(BYTES), bytes);
+        table = table.with(Column::left(BYTES), traffic::rate);
     }
     if rows.iter().any(|row| traffic::cost(row).is_some()) {
         table = table.with(Column::left(COST), |row| or_dash(traffic::cost(row)));
     }
     table.with(why_column(), |row| why(row, None))
-}
-
-fn name_column() -> Column {
-    Column::left("NAMESPACE/NAME").overflow(Overflow::OwnLine)
 }
 
 fn why_column() -> Column {
@@ -220,10 +217,6 @@ fn decision_cell(row: &ServiceRow) -> Cell {
     Cell::styled(decision_style(row), text)
 }
 
-fn bytes(row: &ServiceRow) -> String {
-    traffic::rate(row.traffic.as_deref())
-}
-
 fn or_dash(amount: Option<String>) -> String {
     amount.unwrap_or_else(|| "-".to_owned())
 }
@@ -231,7 +224,7 @@ fn or_dash(amount: Option<String>) -> String {
 /// The bytes and the cost in words.
 fn money(row: &ServiceRow) -> Option<String> {
     row.traffic.as_ref()?;
-    let bytes = bytes(row);
+    let bytes = traffic::rate(row);
     Some(match traffic::cost(row) {
         Some(cost) => format!("{bytes}, {cost} a month"),
         None => bytes,

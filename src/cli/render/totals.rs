@@ -38,14 +38,14 @@ fn headline(
     savings: Savings,
     width: usize,
 ) -> io::Result<()> {
-    if let Some((basis, figures)) = in_zone(totals) {
-        let label = match basis.weighed_by {
+    if let Some(figures) = in_zone(totals) {
+        let label = match totals.basis.weighed_by {
             Weighing::Bytes => "Traffic in zone, by bytes",
             Weighing::Cpu => "Traffic in zone, by CPU",
             Weighing::Pods => "Traffic in zone",
         };
         lines(out, BOLD, &format!("{label}: {figures}"), width)?;
-        unweighed(out, basis)?;
+        unweighed(out, totals.basis)?;
     }
     if let Some(measured) = totals.measured {
         let style = if measured.overloaded > uneven {
@@ -85,8 +85,8 @@ pub(in crate::cli) fn bypassed<'a>(
     wrapped(out, YELLOW, &text)
 }
 
-/// The figures of the traffic in zone, and what they rest on.
-fn in_zone(totals: &Totals) -> Option<(WeightBasis, String)> {
+/// The figures of the traffic in zone.
+fn in_zone(totals: &Totals) -> Option<String> {
     let format = |fraction| share(Some(fraction));
     let shares = Stages {
         without_hints: totals.without_hints.in_zone_share,
@@ -94,7 +94,7 @@ fn in_zone(totals: &Totals) -> Option<(WeightBasis, String)> {
         after: totals.after.in_zone_share,
         ..Stages::default()
     };
-    Some((totals.basis, stages(shares, format)?))
+    stages(shares, format)
 }
 
 /// Says so if the traffic in zone leaves out Services.

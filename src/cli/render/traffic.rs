@@ -37,8 +37,8 @@ pub(in crate::cli) fn without_bytes(
 
 /// The bytes of a row, or `-`. The counters of its pods are an upper bound for the Service's own bytes, but only if every
 /// pod has one.
-pub(super) fn rate(traffic: Option<&TrafficReport>) -> String {
-    let Some(traffic) = traffic else {
+pub(super) fn rate(row: &ServiceRow) -> String {
+    let Some(traffic) = &row.traffic else {
         return "-".to_owned();
     };
     let is_bound = traffic.upper_bound && !traffic.is_partial();
@@ -229,7 +229,7 @@ pub(in crate::cli) fn service(out: &mut impl Write, service: &ServiceReport) -> 
         return Ok(());
     };
     let mut print = |text: String| paragraph(out, BOLD, Indent::BLOCK, &text);
-    let parts = [vec![rate(Some(traffic))], caveats(traffic)].concat();
+    let parts = [vec![rate(row)], caveats(traffic)].concat();
     print(format!("Bytes: {}", parts.join("; ")))?;
     let Some(costs) = costs(row) else {
         return Ok(());

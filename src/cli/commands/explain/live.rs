@@ -62,7 +62,6 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         stored_rewrites: replica.summary.rewrites.slices,
-        has_zones: !replica.summary.capacity.zones.is_empty(),
         ..Basis::default()
     };
     let explained = show(args, replica, &detection, &filter, &if_empty, basis).await;

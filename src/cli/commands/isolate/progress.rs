@@ -33,10 +33,7 @@ pub(super) async fn follow(
         () = signals.next() => Err(anyhow!("stopped waiting for the slices")),
     };
     bar.finish_and_clear();
-    result.map_err(|why| {
-        let message = format!("the annotation is changed, but: {why}");
-        Failure::Failed(why.context(message))
-    })
+    result.map_err(|why| Failure::failed(format!("the annotation is changed, but: {why}")))
 }
 
 /// Lists the slices again and again, until those of the preview match their decisions.
