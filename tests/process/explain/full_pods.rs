@@ -64,6 +64,20 @@ fn a_load_is_uneven_only_if_the_pods_are_known_to_have_headroom() {
 }
 
 #[test]
+fn an_uneven_load_beyond_the_limit_is_no_overload() {
+    let objects = annotated(objects(UNEVEN), SWITCH, None);
+    let mut objects = annotated(objects, CAPACITY, Some("1"));
+    let mut first = objects[0].clone();
+    first["metadata"]["name"] = json!("api");
+    objects.push(first);
+    for form in ["-A", "-A -owide"] {
+        let (_, list) = run(&objects, &format!("explain {form} --sort name --limit 1"));
+        assert!(list.contains("overloads: none"), "{list}");
+        assert!(list.contains("1 uneven"), "{list}");
+    }
+}
+
+#[test]
 fn the_gate_calls_a_load_what_the_totals_call_it() {
     for (capacity, cause) in [("1", "shop/web: uneven"), ("105m", "shop/web: overload")] {
         let objects = annotated(objects(UNEVEN), SWITCH, None);

@@ -172,17 +172,18 @@ impl ExplainArgs {
     ) -> io::Result<()> {
         let out = &mut anstream::stdout().lock();
         let is_wide = matches!(self.output, ExplainOutput::Wide);
+        let shown = report.services.iter().map(|record| &record.row);
+        let rows = shown.chain(rest);
         if report.services.is_empty() {
             print_empty(out, report, if_empty)?;
         } else if is_wide {
-            let uneven = uneven_services(report.services.iter().map(|it| &it.row));
+            let uneven = uneven_services(rows.clone());
             long_form::wide(out, report, uneven.len(), basis.savings())?;
         } else {
             long_form::details(out, report)?;
         }
         if is_wide {
-            let shown = report.services.iter().map(|record| &record.row);
-            render::bypassed(out, shown.chain(rest))?;
+            render::bypassed(out, rows)?;
         }
         for (service, timeline) in &basis.timelines {
             timeline::timeline(out, service, timeline)?;
