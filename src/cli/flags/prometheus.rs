@@ -131,7 +131,7 @@ impl PrometheusArgs {
             (None, _) => None,
             (Some(url), None) => {
                 return Err(Failure::usage(format!(
-                    "only explain reaches a Service through the API server; pass a URL as --prometheus-url, such as {url}"
+                    "serve does not reach a Service through the API server; pass a URL as --prometheus-url, such as {url}"
                 )));
             }
             (Some(_), Some(_)) if access.authorization.is_some() || access.ca_file.is_some() => {
