@@ -16,6 +16,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 use zonewise_hints::VERSION;
+use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity, Resource};
 use zonewise_hints::planner::capacity::{Capacity, Exclusion};
 
@@ -76,16 +77,11 @@ pub(crate) fn register(registry: &mut Registry, cluster: Arc<Cluster>, watch: &W
 #[derive(Debug)]
 struct ClusterCollector(Arc<Cluster>);
 
-#[derive(Clone, Copy)]
-pub(crate) struct Descriptor {
-    pub name: &'static str,
-    pub help: &'static str,
-}
-
 /// Encodes a gauge with one label.
 pub(crate) fn gauges<'a>(
     encoder: &mut DescriptorEncoder<'_>,
-    Descriptor { name, help }: Descriptor,
+    name: &str,
+    help: &str,
     label: &str,
     values: impl IntoIterator<Item = (&'a str, f64)>,
 ) -> fmt::Result {
@@ -96,6 +92,25 @@ pub(crate) fn gauges<'a>(
     Ok(())
 }
 
+/// Encodes a gauge with a series for each Service, which is given as `namespace/name`.
+pub(crate) fn service_gauges<'a>(
+    encoder: &mut DescriptorEncoder<'_>,
+    name: &str,
+    help: &str,
+    values: impl IntoIterator<Item = (&'a Arc<str>, f64)>,
+) -> fmt::Result {
+    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+    for (service, value) in values {
+        ConstGauge::new(value).encode(family.encode_family(&service_labels(service))?)?;
+    }
+    Ok(())
+}
+
+pub(crate) fn service_labels(service: &str) -> [(&'static str, &str); 2] {
+    let (namespace, name) = split(service);
+    [("service_namespace", namespace), ("service_name", name)]
+}
+
 #[expect(clippy::cast_precision_loss)]
 pub(crate) fn number(count: u64) -> f64 {
     count as f64
@@ -104,7 +119,8 @@ pub(crate) fn number(count: u64) -> f64 {
 /// Encodes a gauge without labels.
 pub(crate) fn gauge(
     encoder: &mut DescriptorEncoder<'_>,
-    Descriptor { name, help }: Descriptor,
+    name: &str,
+    help: &str,
     value: f64,
 ) -> fmt::Result {
     let metric = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
@@ -116,29 +132,23 @@ impl Collector for ClusterCollector {
         let measured = self.0.capacity();
         encode_zones(&mut encoder, &measured.capacity)?;
         encode_nodes(&mut encoder, &measured.capacity)?;
-        let frozen = Descriptor {
-            name: "zonewise_frozen",
-            help: "1 while --freeze-not-ready freezes capacity",
-        };
-        gauge(&mut encoder, frozen, f64::from(measured.frozen))?;
+        let name = "zonewise_frozen";
+        let help = "1 while --freeze-not-ready freezes capacity";
+        gauge(&mut encoder, name, help, f64::from(measured.frozen))?;
         encode_isolation(&mut encoder, &measured)?;
         encode_resources(&mut encoder, &self.0)?;
-        let build = Descriptor {
-            name: "zonewise_build_info",
-            help: "The running version",
-        };
-        gauges(&mut encoder, build, "version", [(VERSION, 1.0)])
+        let name = "zonewise_build_info";
+        let help = "The running version";
+        gauges(&mut encoder, name, help, "version", [(VERSION, 1.0)])
     }
 }
 
 fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> fmt::Result {
-    let synced = Descriptor {
-        name: "zonewise_cache_synced",
-        help: "1 if the initial list is cached",
-    };
+    let name = "zonewise_cache_synced";
+    let help = "1 if the initial list is cached";
     let has_synced =
         Resource::ALL.map(|resource| (resource.as_str(), f64::from(cluster.has_synced(resource))));
-    gauges(encoder, synced, "resource", has_synced)?;
+    gauges(encoder, name, help, "resource", has_synced)?;
 
     let name = "zonewise_unreadable_objects";
     let help = "Objects with a field of an unexpected type";
@@ -151,13 +161,11 @@ fn encode_resources(encoder: &mut DescriptorEncoder<'_>, cluster: &Cluster) -> f
 }
 
 fn encode_zones(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> fmt::Result {
-    let ratios = Descriptor {
-        name: "zonewise_zone_capacity_ratio",
-        help: "Capacity share of each zone",
-    };
+    let name = "zonewise_zone_capacity_ratio";
+    let help = "Capacity share of each zone";
     let zones = capacity.zones.iter().enumerate();
     let shares = zones.map(|(i, zone)| (&*zone.name, capacity.share(i)));
-    gauges(encoder, ratios, "zone", shares)
+    gauges(encoder, name, help, "zone", shares)
 }
 
 /// An isolated zone has a sample even if it has no capacity.
@@ -165,10 +173,8 @@ fn encode_isolation(
     encoder: &mut DescriptorEncoder<'_>,
     measured: &MeasuredCapacity,
 ) -> fmt::Result {
-    let isolated = Descriptor {
-        name: "zonewise_zone_isolated",
-        help: "1 if the zone is isolated",
-    };
+    let name = "zonewise_zone_isolated";
+    let help = "1 if the zone is isolated";
     let all = measured
         .capacity
         .zones
@@ -176,15 +182,13 @@ fn encode_isolation(
         .map(|zone| (&*zone.name, 0.0));
     let mut zones: BTreeMap<_, _> = all.collect();
     zones.extend(measured.isolation.zones().map(|(zone, _)| (zone, 1.0)));
-    gauges(encoder, isolated, "zone", zones)
+    gauges(encoder, name, help, "zone", zones)
 }
 
 fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> fmt::Result {
-    let nodes = Descriptor {
-        name: "zonewise_nodes",
-        help: "Nodes by state: Counted, Insufficient (lacks a zone or CPU), Settling (within --node-grace), ControlPlane \
-         (has an excluded label), NotSelected, NotReady or Windows",
-    };
+    let name = "zonewise_nodes";
+    let help = "Nodes by state: Counted, Insufficient (lacks a zone or CPU), Settling (within --node-grace), ControlPlane \
+                (has an excluded label), NotSelected, NotReady or Windows";
     let ignored = |because: Exclusion| {
         let nodes = capacity
             .ignored
@@ -197,7 +201,7 @@ fn encode_nodes(encoder: &mut DescriptorEncoder<'_>, capacity: &Capacity) -> fmt
         ("Insufficient", number(capacity.insufficient.len() as u64)),
     ];
     let states = counted.into_iter().chain(Exclusion::ALL.map(ignored));
-    gauges(encoder, nodes, "state", states)
+    gauges(encoder, name, help, "state", states)
 }
 
 /// The standard `process_*` metrics of Prometheus clients.
@@ -224,7 +228,7 @@ impl Collector for ProcessCollector {
         ];
         for (name, help, value) in gauges {
             if let Some(value) = value {
-                gauge(&mut encoder, Descriptor { name, help }, number(value))?;
+                gauge(&mut encoder, name, help, number(value))?;
             }
         }
         Ok(())

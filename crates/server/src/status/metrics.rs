@@ -14,12 +14,11 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
-use zonewise_hints::cluster::split;
 use zonewise_report::{QualityReport, ServiceRow};
 
 use super::index::{IndexedService, ServiceIndex};
 use super::state::StatusState;
-use crate::admin::{Descriptor, gauge, gauges, number};
+use crate::admin::{gauge, gauges, number, service_gauges};
 
 /// Bounds the series when many Services borrow at once, as after the loss of a zone's nodes.
 const MAX_BORROWERS: usize = 100;
@@ -109,13 +108,11 @@ impl OutcomeCollector {
         if leadership.is_some_and(|it| !it.is_leader()) {
             return Ok(());
         }
-        let services = Descriptor {
-            name: "zonewise_safety_net_services",
-            help: "Services that the safety net covers: Watching, Borrowing, Unprotected, or Unknown until their required pod count and their hints are stored. Absent on a follower",
-        };
+        let name = "zonewise_safety_net_services";
+        let help = "Services that the safety net covers: Watching, Borrowing, Unprotected, or Unknown until their required pod count and their hints are stored. Absent on a follower";
         let counts = index.safety_net.unwrap_or_default().by_state();
         let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));
-        gauges(encoder, services, "state", counts)?;
+        gauges(encoder, name, help, "state", counts)?;
         encode_borrowers(encoder, index)?;
         savings::encode(encoder, index, leadership.is_some())
     }
@@ -137,13 +134,10 @@ fn encode_borrowers(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -
 
     let name = "zonewise_service_borrowed_pods";
     let help = "Pods that a zone borrows under the safety net, for the 100 Services that borrow most. If several zones borrow, the one that would be fullest counts. Absent on a follower";
-    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-    for (service, pods) in borrowers {
-        let (namespace, name) = split(service);
-        let labels = [("service_namespace", namespace), ("service_name", name)];
-        ConstGauge::new(number(pods as u64)).encode(family.encode_family(&labels)?)?;
-    }
-    Ok(())
+    let pods = borrowers
+        .iter()
+        .map(|&(it, pods)| (it, number(pods as u64)));
+    service_gauges(encoder, name, help, pods)
 }
 
 impl Collector for OutcomeCollector {
@@ -153,10 +147,8 @@ impl Collector for OutcomeCollector {
             let values = metric.values(index.totals.now, index.totals.after);
             gauges(
                 &mut encoder,
-                Descriptor {
-                    name: metric.cluster_name,
-                    help: metric.help,
-                },
+                metric.cluster_name,
+                metric.help,
                 "hints",
                 values,
             )?;
@@ -164,17 +156,16 @@ impl Collector for OutcomeCollector {
 
         self.encode_of_leader(&mut encoder, &index)?;
         encode_without_hints(&mut encoder, &index)?;
-        let problems = Descriptor {
-            name: "zonewise_services_with_problems",
-            help: "Services whose verdict is a problem. Only the leader knows those of load",
-        };
-        gauge(&mut encoder, problems, number(index.totals.problems as u64))?;
+        let name = "zonewise_services_with_problems";
+        let help = "Services whose verdict is a problem. Only the leader knows those of load";
+        let problems = number(index.totals.problems as u64);
+        gauge(&mut encoder, name, help, problems)?;
         encode_placement(&mut encoder, &index)?;
-        let rewrites = Descriptor {
-            name: "zonewise_slices_rewritten_at_restart",
-            help: "Slices that the EndpointSlice controller of Kubernetes would rewrite after a restart",
-        };
-        gauge(&mut encoder, rewrites, number(index.rewrites.slices.into()))?;
+        let name = "zonewise_slices_rewritten_at_restart";
+        let help =
+            "Slices that the EndpointSlice controller of Kubernetes would rewrite after a restart";
+        let rewrites = number(index.rewrites.slices.into());
+        gauge(&mut encoder, name, help, rewrites)?;
 
         let traffic = self.state.traffic.load_full();
         if let Some(traffic) = &traffic {
@@ -204,15 +195,10 @@ impl Collector for OutcomeCollector {
             money::encode_services(&mut encoder, &services)?;
         }
 
-        let omitted = Descriptor {
-            name: "zonewise_service_metrics_omitted",
-            help: "Services beyond the limit of --service-metrics",
-        };
-        gauge(
-            &mut encoder,
-            omitted,
-            number((index.services.len() - services.len()) as u64),
-        )
+        let name = "zonewise_service_metrics_omitted";
+        let help = "Services beyond the limit of --service-metrics";
+        let omitted = index.services.len() - services.len();
+        gauge(&mut encoder, name, help, number(omitted as u64))
     }
 }
 
@@ -220,20 +206,15 @@ const PLACEMENT_HELP: &str = "Planned in-zone share that placing pods by the wei
 
 fn encode_placement(encoder: &mut DescriptorEncoder<'_>, index: &ServiceIndex) -> fmt::Result {
     let totals = &index.totals;
-    let count = Descriptor {
-        name: "zonewise_services_misplaced",
-        help: "Services that would gain from moving pods to other zones",
-    };
-    gauge(encoder, count, number(totals.misplaced as u64))?;
+    let name = "zonewise_services_misplaced";
+    let help = "Services that would gain from moving pods to other zones";
+    gauge(encoder, name, help, number(totals.misplaced as u64))?;
 
     if let Some(placed) = totals.possible.in_zone_share
         && let Some(start) = totals.after.in_zone_share
     {
-        let gain = Descriptor {
-            name: "zonewise_placement_gain_ratio",
-            help: PLACEMENT_HELP,
-        };
-        gauge(encoder, gain, placed - start)?;
+        let name = "zonewise_placement_gain_ratio";
+        gauge(encoder, name, PLACEMENT_HELP, placed - start)?;
     }
     Ok(())
 }
@@ -262,18 +243,14 @@ fn encode_without_hints(encoder: &mut DescriptorEncoder<'_>, index: &ServiceInde
         .services
         .iter()
         .filter_map(|service| service.without_hints_since);
-    let count = Descriptor {
-        name: "zonewise_services_without_hints",
-        help: "Opted-in Services in mode Active with ready endpoints but no hints, except those with one pod or all pods in one zone",
-    };
-    gauge(encoder, count, number(times.clone().count() as u64))?;
+    let name = "zonewise_services_without_hints";
+    let help = "Opted-in Services in mode Active with ready endpoints but no hints, except those with one pod or all pods in one zone";
+    gauge(encoder, name, help, number(times.clone().count() as u64))?;
 
-    let longest = Descriptor {
-        name: "zonewise_longest_without_hints_seconds",
-        help: "The longest time that an opted-in Service has had no hints",
-    };
+    let name = "zonewise_longest_without_hints_seconds";
+    let help = "The longest time that an opted-in Service has had no hints";
     let time = times
         .min()
         .map(|since| Timestamp::now().duration_since(since));
-    gauge(encoder, longest, time.unwrap_or_default().as_secs_f64())
+    gauge(encoder, name, help, time.unwrap_or_default().as_secs_f64())
 }

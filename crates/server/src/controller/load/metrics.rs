@@ -8,17 +8,15 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
-use prometheus_client::metrics::gauge::ConstGauge;
 use strum::VariantArray as _;
 use zonewise_client::samples::source::Cause;
-use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::utilization::{Basis, Pressure};
 use zonewise_load::{Hold, Utilizations};
 
 use super::store::{LoadStore, Loads};
 use super::summary::MAX_LISTED;
-use crate::admin::{Descriptor, gauge, gauges, number};
+use crate::admin::{gauge, gauges, number, service_gauges};
 
 #[derive(Debug)]
 pub(crate) struct LoadCollector {
@@ -39,20 +37,16 @@ impl Collector for LoadCollector {
 }
 
 fn encode_counts(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Result {
-    let failing = Descriptor {
-        name: "zonewise_load_source_failing",
-        help: "1 if the source of load has this problem in some namespace: Absent, Forbidden, Slow, Failed, Stale or Partial",
-    };
+    let name = "zonewise_load_source_failing";
+    let help = "1 if the source of load has this problem in some namespace: Absent, Forbidden, Slow, Failed, Stale or Partial";
     let causes = Cause::VARIANTS.iter().map(|cause| {
         let is_present = loads.problems().any(|problem| problem.cause == *cause);
         (cause.into(), f64::from(is_present))
     });
-    gauges(encoder, failing, "cause", causes)?;
+    gauges(encoder, name, help, "cause", causes)?;
 
-    let services = Descriptor {
-        name: "zonewise_load_services",
-        help: "Services by the result of their last window: Measured, or why not, such as NoHints or Idle",
-    };
+    let name = "zonewise_load_services";
+    let help = "Services by the result of their last window: Measured, or why not, such as NoHints or Idle";
     let results = loads
         .services
         .values()
@@ -60,20 +54,19 @@ fn encode_counts(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Res
             Ok(_) => "Measured",
             Err(why) => why.as_str(),
         });
-    gauges(encoder, services, "result", count(results, "Measured"))?;
+    gauges(encoder, name, help, "result", count(results, "Measured"))?;
 
-    let holds = Descriptor {
-        name: "zonewise_load_holds",
-        help: "Services whose weights are held or limited: ZoneCollapsed, Freeze, ZoneIsolated, ZoneNotReady, \
-         ZoneCordoned or Paused",
-    };
+    let name = "zonewise_load_holds";
+    let help = "Services whose weights are held or limited: ZoneCollapsed, Freeze, ZoneIsolated, ZoneNotReady, \
+                ZoneCordoned or Paused";
     let reasons = loads
         .services
         .values()
         .filter_map(|entry| entry.hold_reason())
         .filter(|reason| reason.applies_at_any_load())
         .map(Hold::as_str);
-    gauges(encoder, holds, "reason", count(reasons, "ZoneCollapsed"))
+    let counts = count(reasons, "ZoneCollapsed");
+    gauges(encoder, name, help, "reason", counts)
 }
 
 fn encode_zones(
@@ -81,16 +74,14 @@ fn encode_zones(
     loads: &Loads,
     cluster: &Cluster,
 ) -> fmt::Result {
-    let failing = Descriptor {
-        name: "zonewise_load_failing_zone",
-        help: "1 for a zone whose load fell far below that of the other zones in at least three measured Services that follow their load, and in half of them",
-    };
+    let name = "zonewise_load_failing_zone";
+    let help = "1 for a zone whose load fell far below that of the other zones in at least three measured Services that follow their load, and in half of them";
     let measured = cluster.capacity();
     let zones = measured.capacity.zones.iter().map(|zone| {
         let fails = loads.failing_zones.iter().any(|it| *it.zone == *zone.name);
         (&*zone.name, f64::from(fails))
     });
-    gauges(encoder, failing, "zone", zones)
+    gauges(encoder, name, help, "zone", zones)
 }
 
 /// Counts how often each name occurs. `always` is listed even at zero, so that the metric has a series.
@@ -103,33 +94,26 @@ fn count<'a>(names: impl Iterator<Item = &'a str>, always: &'a str) -> BTreeMap<
 }
 
 fn encode_overloads(encoder: &mut DescriptorEncoder<'_>, all: &[(&Arc<str>, f64)]) -> fmt::Result {
-    let count = Descriptor {
-        name: "zonewise_load_overloaded_services",
-        help: "Services with a lasting overload: five measured windows in a row more than 5 points above the threshold",
-    };
-    gauge(encoder, count, number(all.len() as u64))?;
+    let name = "zonewise_load_overloaded_services";
+    let help = "Services with a lasting overload: five measured windows in a row more than 5 points above the threshold";
+    gauge(encoder, name, help, number(all.len() as u64))?;
 
-    let overloads = Descriptor {
-        name: "zonewise_service_measured_overload_ratio",
-        help: "Measured load of the busiest endpoint above the average, for the 100 worst lasting overloads",
-    };
-    by_service(encoder, overloads, all)
+    let name = "zonewise_service_measured_overload_ratio";
+    let help = "Measured load of the busiest endpoint above the average, for the 100 worst lasting overloads";
+    service_gauges(encoder, name, help, all.iter().copied().take(MAX_LISTED))
 }
 
 fn encode_utilization(encoder: &mut DescriptorEncoder<'_>, loads: &Loads) -> fmt::Result {
-    let short_of_cpu = Descriptor {
-        name: "zonewise_load_busy_services",
-        help: "Services whose pods have been short of CPU for three windows: Some while others have headroom, or All",
-    };
+    let name = "zonewise_load_busy_services";
+    let help = "Services whose pods have been short of CPU for three windows: Some while others have headroom, or All";
     let pressures = loads.services.values().filter_map(|it| it.lasting_pressure);
     let names = pressures.map(|it| if it == Pressure::Full { "All" } else { "Some" });
-    gauges(encoder, short_of_cpu, "pods", count(names, "Some"))?;
+    gauges(encoder, name, help, "pods", count(names, "Some"))?;
 
-    let shares = Descriptor {
-        name: "zonewise_service_cpu_utilization_ratio",
-        help: "Share of its CPU capacity that the busiest pod uses, for the 100 Services where it is highest",
-    };
-    by_service(encoder, shares, &loads.by_utilization())
+    let name = "zonewise_service_cpu_utilization_ratio";
+    let help = "Share of its CPU capacity that the busiest pod uses, for the 100 Services where it is highest";
+    let fullest = loads.by_utilization().into_iter().take(MAX_LISTED);
+    service_gauges(encoder, name, help, fullest)
 }
 
 /// The totals of the metrics that `--service-metrics` exports for each Service.
@@ -154,17 +138,13 @@ fn encode_timelines(
         }
     }
 
-    let peak = Descriptor {
-        name: "zonewise_load_cpu_peak_ratio",
-        help: "The highest zonewise_service_cpu_peak_ratio, except of Services whose average pod exceeds a guessed CPU capacity",
-    };
-    gauge(encoder, peak, highest)?;
+    let name = "zonewise_load_cpu_peak_ratio";
+    let help = "The highest zonewise_service_cpu_peak_ratio, except of Services whose average pod exceeds a guessed CPU capacity";
+    gauge(encoder, name, help, highest)?;
 
-    let services = Descriptor {
-        name: "zonewise_load_spread_services",
-        help: "Services whose traffic the load loop spreads at present",
-    };
-    gauge(encoder, services, number(spread))?;
+    let name = "zonewise_load_spread_services";
+    let help = "Services whose traffic the load loop spreads at present";
+    gauge(encoder, name, help, number(spread))?;
 
     let name = "zonewise_safety_net_rescues";
     let help =
@@ -176,19 +156,4 @@ fn encode_timelines(
     let help = "Times that the load loop spread the traffic of a Service because pods were busy";
     let helps = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
     ConstCounter::new(loads.helps).encode(helps)
-}
-
-/// Encodes a series for each of the first Services.
-fn by_service(
-    encoder: &mut DescriptorEncoder<'_>,
-    Descriptor { name, help }: Descriptor,
-    values: &[(&Arc<str>, f64)],
-) -> fmt::Result {
-    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-    for (service, value) in values.iter().take(MAX_LISTED) {
-        let (namespace, name) = split(service);
-        let labels = [("service_namespace", namespace), ("service_name", name)];
-        ConstGauge::new(*value).encode(family.encode_family(&labels)?)?;
-    }
-    Ok(())
 }

@@ -6,9 +6,8 @@ use std::sync::Arc;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
-use prometheus_client::metrics::gauge::ConstGauge;
-use zonewise_hints::cluster::split;
 
+use crate::admin::{service_gauges, service_labels};
 use crate::controller::load::store::LoadStore;
 use crate::status::index::IndexedService;
 
@@ -20,9 +19,7 @@ pub(super) fn encode_services(
     let mut measured = Vec::new();
     for service in services {
         if let Some(recent) = loads.recent(&service.name) {
-            let (namespace, name) = split(&service.name);
-            let labels = [("service_namespace", namespace), ("service_name", name)];
-            measured.push((labels, recent));
+            measured.push((&service.name, recent));
         }
     }
     if measured.is_empty() {
@@ -31,26 +28,23 @@ pub(super) fn encode_services(
 
     let name = "zonewise_service_cpu_peak_ratio";
     let help = "Highest share of its CPU capacity that a pod used in any sample read in the last five windows";
-    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-    for (labels, recent) in &measured {
-        if let Some(peak) = recent.peak_cpu {
-            ConstGauge::new(peak).encode(family.encode_family(labels)?)?;
-        }
-    }
+    let peaks = measured
+        .iter()
+        .filter_map(|&(service, recent)| Some((service, recent.peak_cpu?)));
+    service_gauges(encoder, name, help, peaks)?;
 
     let name = "zonewise_service_spread_ratio";
     let help =
         "Least share of the pods that the load loop makes each zone use; 0 under the usual plan";
-    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-    for (labels, recent) in &measured {
-        ConstGauge::new(recent.spread).encode(family.encode_family(labels)?)?;
-    }
+    let spreads = measured.iter().map(|&(service, it)| (service, it.spread));
+    service_gauges(encoder, name, help, spreads)?;
 
     let name = "zonewise_service_helps";
     let help = "Times that this leader spread the traffic of a Service because pods were busy";
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
-    for (labels, recent) in &measured {
-        ConstCounter::new(u64::from(recent.helps)).encode(family.encode_family(labels)?)?;
+    for (service, recent) in &measured {
+        let labels = service_labels(service);
+        ConstCounter::new(u64::from(recent.helps)).encode(family.encode_family(&labels)?)?;
     }
     Ok(())
 }

@@ -11,27 +11,23 @@ use zonewise_client::samples::source::Cause;
 use zonewise_report::{Savings, Stages, TrafficReport, TrafficTotals};
 
 use super::labels;
-use crate::admin::{Descriptor, gauge, gauges};
+use crate::admin::{gauge, gauges};
 use crate::status::index::IndexedService;
 use crate::status::traffic::Traffic;
 
 pub(super) fn encode_source(encoder: &mut DescriptorEncoder<'_>, traffic: &Traffic) -> fmt::Result {
-    let failing = Descriptor {
-        name: "zonewise_traffic_source_failing",
-        help: "1 if the last read of bytes from Prometheus had this problem",
-    };
+    let name = "zonewise_traffic_source_failing";
+    let help = "1 if the last read of bytes from Prometheus had this problem";
     let present = traffic.problem.as_ref().map(|problem| problem.cause);
     let causes = Cause::VARIANTS
         .iter()
         .map(|cause| (cause.into(), f64::from(present == Some(*cause))));
-    gauges(encoder, failing, "cause", causes)?;
+    gauges(encoder, name, help, "cause", causes)?;
 
-    let success = Descriptor {
-        name: "zonewise_traffic_last_success_timestamp_seconds",
-        help: "Unix time at which Prometheus last gave bytes",
-    };
+    let name = "zonewise_traffic_last_success_timestamp_seconds";
+    let help = "Unix time at which Prometheus last gave bytes";
     if let Some(at) = traffic.read_at {
-        gauge(encoder, success, at.as_duration().as_secs_f64())?;
+        gauge(encoder, name, help, at.as_duration().as_secs_f64())?;
     }
     Ok(())
 }
@@ -41,37 +37,27 @@ pub(super) fn encode_totals(
     totals: &TrafficTotals,
     savings: Savings,
 ) -> fmt::Result {
-    let bytes = Descriptor {
-        name: "zonewise_traffic_bytes_per_second",
-        help: "Measured traffic of all eligible Services, with each pod counted once",
-    };
-    gauge(encoder, bytes, totals.bytes_per_second)?;
+    let name = "zonewise_traffic_bytes_per_second";
+    let help = "Measured traffic of all eligible Services, with each pod counted once";
+    gauge(encoder, name, help, totals.bytes_per_second)?;
 
-    let bound = Descriptor {
-        name: "zonewise_traffic_upper_bound",
-        help: "1 if the bytes come from pod counters. They are then an upper bound, and the dollars are an estimate",
-    };
-    gauge(encoder, bound, f64::from(totals.upper_bound))?;
+    let name = "zonewise_traffic_upper_bound";
+    let help = "1 if the bytes come from pod counters. They are then an upper bound, and the dollars are an estimate";
+    gauge(encoder, name, help, f64::from(totals.upper_bound))?;
 
-    let share = Descriptor {
-        name: "zonewise_traffic_in_zone_ratio",
-        help: "Planned share of the measured bytes that stays in its zone, at each stage of zonewise_monthly_cost_dollars",
-    };
-    gauges(encoder, share, "stage", stages(&totals.in_zone_share))?;
+    let name = "zonewise_traffic_in_zone_ratio";
+    let help = "Planned share of the measured bytes that stays in its zone, at each stage of zonewise_monthly_cost_dollars";
+    gauges(encoder, name, help, "stage", stages(&totals.in_zone_share))?;
 
-    let cost = Descriptor {
-        name: "zonewise_monthly_cost_dollars",
-        help: "Bytes, each counted once, times the planned cross-zone share and the price: withoutHints, now (stored hints), after (pending \
-         hints) and possible (also with moved pods)",
-    };
-    gauges(encoder, cost, "stage", stages(&totals.monthly_cost))?;
+    let name = "zonewise_monthly_cost_dollars";
+    let help = "Bytes, each counted once, times the planned cross-zone share and the price: withoutHints, now (stored hints), after (pending \
+                hints) and possible (also with moved pods)";
+    gauges(encoder, name, help, "stage", stages(&totals.monthly_cost))?;
 
-    let saved = Descriptor {
-        name: "zonewise_monthly_saved_dollars",
-        help: "What the Services that zonewise hints save against the hints that Kubernetes would set for them",
-    };
+    let name = "zonewise_monthly_saved_dollars";
+    let help = "What the Services that zonewise hints save against the hints that Kubernetes would set for them";
     if let Some(dollars) = savings.monthly_saved_by_zonewise {
-        gauge(encoder, saved, dollars)?;
+        gauge(encoder, name, help, dollars)?;
     }
     Ok(())
 }
