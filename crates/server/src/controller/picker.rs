@@ -32,7 +32,7 @@ use zonewise_load::LONG_WAIT_WINDOWS;
 use zonewise_report::TrafficTable;
 
 use self::clocks::Clocks;
-use self::reading::{REFRESH_WINDOWS, Reads, Subjects};
+use self::reading::{REFRESH_WINDOWS, Reads, Subject, Subjects};
 use super::lease::Leadership;
 use super::load::proposals::{Proposal, Proposals};
 use super::state::{ControllerState, Picking};
@@ -71,8 +71,8 @@ struct Term {
     clocks: Clocks,
     log: ChangeLog,
     read_at: Option<Instant>,
-    /// `None` unless a Service inherited Overlap at the last read.
-    picked_at: Option<Instant>,
+    /// Whether a Service inherited Overlap at the last read.
+    has_picked: bool,
 }
 
 impl Picker {
@@ -111,11 +111,12 @@ impl Picker {
                     continue;
                 }
             }
-            let (last, pause) = match batch_ticks {
-                Some(_) => (term.picked_at, self.window / PICKS_IN_WINDOW),
-                None => (looked_at, self.window),
+            let pause = match batch_ticks {
+                Some(_) if term.has_picked => self.window / PICKS_IN_WINDOW,
+                Some(_) => Duration::ZERO,
+                None => self.window,
             };
-            if last.is_some_and(|at| at.elapsed() < pause) {
+            if looked_at.is_some_and(|at| at.elapsed() < pause) {
                 continue;
             }
             batch_ticks = None;
@@ -157,12 +158,11 @@ impl Picker {
         for (name, policy) in self.policies() {
             let has_opt_in = policy.source.is_some() && policy.cover.is_none();
             if policy.pick.is_some() {
-                subjects.inheriting.insert(name.clone());
-            }
-            if policy.pick.is_some() || (has_opt_in && self.measures_all_cpu) {
-                subjects.with_pods.push(name);
+                subjects.insert(name, Subject::Inheriting);
+            } else if has_opt_in && self.measures_all_cpu {
+                subjects.insert(name, Subject::MeasuredOptIn);
             } else if has_opt_in {
-                subjects.without_pods.push(name);
+                subjects.insert(name, Subject::UnmeasuredOptIn);
             }
         }
         subjects
@@ -172,7 +172,7 @@ impl Picker {
     async fn refresh(&self, term: &mut Term, waiting: &BTreeSet<Arc<str>>) {
         const SUBJECT: &str = "reading the routes, the data plane and the pods";
         let subjects = self.subjects();
-        if subjects.with_pods.is_empty() && subjects.without_pods.is_empty() {
+        if subjects.is_empty() {
             *term = Term::default();
             self.state.set_picking(&self.cluster, Picking::default());
             return;
@@ -180,11 +180,11 @@ impl Picker {
 
         // Reports alone need no read in each window.
         let is_recent = |at: Instant| at.elapsed() < self.window * REFRESH_WINDOWS;
-        if !subjects.inheriting.is_empty() {
-            term.picked_at = Some(Instant::now());
-        } else if term.picked_at.take().is_none() && term.read_at.is_some_and(is_recent) {
+        let has_inheriting = subjects.values().any(|it| *it == Subject::Inheriting);
+        if !has_inheriting && !term.has_picked && term.read_at.is_some_and(is_recent) {
             return;
         }
+        term.has_picked = has_inheriting;
         term.read_at = Some(Instant::now());
 
         let mut summary = PickingSummary::default();

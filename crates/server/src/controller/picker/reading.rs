@@ -28,14 +28,17 @@ use crate::controller::state::Picking;
 pub(super) const REFRESH_WINDOWS: u32 = 5;
 
 /// The Services that the leader reads for.
-#[derive(Default)]
-pub(super) struct Subjects {
-    /// Those whose pods it reads, sorted.
-    pub with_pods: Vec<Arc<str>>,
-    /// Those for which it reads only the routes and the data plane.
-    pub without_pods: Vec<Arc<str>>,
-    /// Those that inherit Overlap. The others need only their PodMetrics, which show a sidecar.
-    pub inheriting: BTreeSet<Arc<str>>,
+pub(super) type Subjects = BTreeMap<Arc<str>, Subject>;
+
+/// What the leader reads for a Service, beside the routes and the data plane.
+#[derive(PartialEq, Eq)]
+pub(super) enum Subject {
+    /// It inherits Overlap, and needs its PodMetrics and its pods.
+    Inheriting,
+    /// It needs only its PodMetrics, which show a sidecar.
+    MeasuredOptIn,
+    /// It needs nothing more.
+    UnmeasuredOptIn,
 }
 
 /// What the reads of this term have shown.
@@ -50,15 +53,8 @@ pub(super) struct Reads {
 
 struct NamespaceRead {
     at: Instant,
-    /// The resource that zonewise may not read there.
-    refused: Option<&'static str>,
-    failure: Option<SourceError>,
-}
-
-/// What the pods of one namespace show.
-struct Seen {
-    by_service: Vec<(Arc<str>, SeenPods)>,
-    refused: Option<&'static str>,
+    /// A success has the resource that zonewise may not read there, if any.
+    outcome: Result<Option<&'static str>, SourceError>,
 }
 
 impl Picker {
@@ -99,10 +95,12 @@ impl Picker {
         let earlier = self.state.picking.load_full();
         let kinds = &routes.refused_kinds;
         routes.proxied.keep(&earlier.sightings.proxied, kinds);
-        let examined = reads.by_service.keys().chain(&subjects.without_pods);
+        let examined = subjects.iter().filter(|&(name, kind)| {
+            *kind == Subject::UnmeasuredOptIn || reads.by_service.contains_key(name)
+        });
         Some(Picking {
             sightings: Arc::new(Sightings::new(routes.proxied, reads.by_service.clone())),
-            examined: examined.cloned().collect(),
+            examined: examined.map(|(name, _)| name.clone()).collect(),
             lacks_routes,
             data_plane,
             platform,
@@ -117,17 +115,18 @@ impl Picker {
         waiting: &BTreeSet<Arc<str>>,
         summary: &mut PickingSummary,
     ) {
-        let names = &subjects.with_pods;
+        let mut names: Vec<_> = subjects.keys().cloned().collect();
+        names.retain(|name| subjects[name] != Subject::UnmeasuredOptIn);
         reads
             .by_service
             .retain(|name, _| names.binary_search(name).is_ok());
         let mut earlier = std::mem::take(&mut reads.by_namespace);
         let mut due = Vec::new();
-        for (namespace, services) in by_namespace(names) {
+        for (namespace, services) in by_namespace(&names) {
             let read = earlier.remove(namespace);
             let is_new = |it: &Arc<str>| waiting.contains(it) && !reads.by_service.contains_key(it);
             let is_fresh = read.as_ref().is_some_and(|it| {
-                it.failure.is_none() && it.at.elapsed() < self.window * REFRESH_WINDOWS
+                it.outcome.is_ok() && it.at.elapsed() < self.window * REFRESH_WINDOWS
             });
             if !is_fresh || services.iter().any(is_new) {
                 due.push((read.as_ref().map(|it| it.at), namespace, services));
@@ -141,23 +140,11 @@ impl Picker {
         // The oldest read comes first, so that the others get their turn in the next pass.
         due.sort_by_key(|(read_at, ..)| *read_at);
         for (_, namespace, services) in &due {
-            let seen = self.read_namespace(namespace, services, subjects, &reads.by_service);
-            let mut read = NamespaceRead {
-                at: Instant::now(),
-                refused: None,
-                failure: None,
-            };
-            match seen.await {
-                Ok(seen) => {
-                    reads.by_service.extend(seen.by_service);
-                    read.refused = seen.refused;
-                }
-                Err(error) => read.failure = Some(error),
-            }
-            let is_slow = read
-                .failure
-                .as_ref()
-                .is_some_and(|it| it.cause == Cause::Slow);
+            let at = Instant::now();
+            let outcome = self.read_namespace(namespace, services, subjects, &mut reads.by_service);
+            let outcome = outcome.await;
+            let is_slow = outcome.as_ref().is_err_and(|it| it.cause == Cause::Slow);
+            let read = NamespaceRead { at, outcome };
             reads.by_namespace.insert((*namespace).into(), read);
             if is_slow {
                 break;
@@ -165,35 +152,37 @@ impl Picker {
         }
 
         reads.is_complete = due.iter().all(|it| reads.by_namespace.contains_key(it.1));
-        summary.problem = reads.by_namespace.iter().find_map(|(namespace, read)| {
-            Some(format!(
-                "in the namespace {namespace}, {}",
-                read.failure.as_ref()?
-            ))
-        });
-        let refused = reads.by_namespace.values().filter_map(|it| it.refused);
-        let refused: BTreeSet<&str> = refused.collect();
+        let mut refused = BTreeSet::<&str>::new();
+        for (namespace, read) in &reads.by_namespace {
+            match &read.outcome {
+                Ok(resource) => refused.extend(*resource),
+                Err(error) if summary.problem.is_none() => {
+                    summary.problem = Some(format!("in the namespace {namespace}, {error}"));
+                }
+                Err(_) => {}
+            }
+        }
         summary
             .refused
             .extend(refused.into_iter().map(String::from));
     }
 
-    /// What the pods of the `services` show. It leaves out a Service whose pods have no sample yet.
+    /// Adds what the pods of the `services` show to `seen`. It leaves out a Service whose pods have
+    /// no sample yet. Returns the resource that zonewise may not read, if any.
     async fn read_namespace(
         &self,
         namespace: &str,
         services: &[Arc<str>],
         subjects: &Subjects,
-        earlier: &HashMap<Arc<str>, SeenPods>,
-    ) -> Result<Seen, SourceError> {
+        seen: &mut HashMap<Arc<str>, SeenPods>,
+    ) -> Result<Option<&'static str>, SourceError> {
         let mut samples = match self.metrics.read(Some(namespace)).await {
             Ok(mut all) => all.remove(namespace).unwrap_or_default(),
             Err(error) if error.cause == Cause::Forbidden || error == not_installed() => {
-                let new = services.iter().filter(|it| !earlier.contains_key(*it));
-                return Ok(Seen {
-                    by_service: new.map(|it| (it.clone(), SeenPods::default())).collect(),
-                    refused: (error.cause == Cause::Forbidden).then_some("pods.metrics.k8s.io"),
-                });
+                for name in services {
+                    seen.entry(name.clone()).or_default();
+                }
+                return Ok((error.cause == Cause::Forbidden).then_some("pods.metrics.k8s.io"));
             }
             Err(error) => return Err(error),
         };
@@ -201,7 +190,7 @@ impl Picker {
         let with_state = |name: &Arc<str>| Some((name.clone(), self.cluster.service(name)?));
         let all = services.iter().filter_map(with_state);
         let (states, others): (Vec<_>, Vec<_>) =
-            all.partition(|(name, _)| subjects.inheriting.contains(name));
+            all.partition(|(name, _)| subjects[name] == Subject::Inheriting);
         let mut wanted = WantedPods::default();
         for (_, state) in &states {
             wanted.add_pods(state, &samples, false);
@@ -224,21 +213,17 @@ impl Picker {
             shown = now_shown;
         };
 
-        let mut seen = Vec::new();
         for (name, state) in states {
             if shows_pods(&state, &samples, may_read_pods) {
-                seen.push((name, SeenPods::of(&state, &samples)));
+                seen.insert(name, SeenPods::of(&state, &samples));
             }
         }
         for (name, state) in others {
             if shows_pods(&state, &samples, false) {
-                seen.push((name, SeenPods::of(&state, &samples)));
+                seen.insert(name, SeenPods::of(&state, &samples));
             }
         }
-        Ok(Seen {
-            by_service: seen,
-            refused: (!may_read_pods).then_some("pods"),
-        })
+        Ok((!may_read_pods).then_some("pods"))
     }
 }
 
