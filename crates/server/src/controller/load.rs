@@ -172,7 +172,7 @@ impl LoadLoop {
         let is_measured = |service: &str| missing.is_none() && targets::includes(targets, service);
         self.loads.end_timelines(is_measured, &self.cluster);
         self.loads.retain(is_measured);
-        self.loads.set_unavailable(missing.clone());
+        self.loads.lock().unavailable.clone_from(&missing);
         lock(term)
             .histories
             .retain(|namespace, _| targets::of(targets, namespace).is_some());
@@ -181,7 +181,7 @@ impl LoadLoop {
         let term = &mut *lock(term);
         self.watch_zones(term);
 
-        let problem = self.loads.read(store::Loads::problem);
+        let problem = self.loads.lock().problem();
         let problem = problem.map(|error| format!("fails: {error}"));
         term.log.report("measuring load", problem);
     }
@@ -195,7 +195,7 @@ impl LoadLoop {
     ) -> Option<SourceError> {
         let is_requested = targets.iter().any(|namespace| namespace.is_requested);
         let is_required = !self.settings.is_optional || is_requested;
-        if is_required || self.loads.has_answered() {
+        if is_required || self.loads.lock().has_answered {
             return None;
         }
 
@@ -210,7 +210,7 @@ impl LoadLoop {
 
     async fn read(&self, namespace: Option<&str>) -> Result<SamplesByNamespace, SourceError> {
         let samples = self.source.read(namespace).await?;
-        self.loads.note_answer();
+        self.loads.lock().has_answered = true;
         Ok(samples)
     }
 
@@ -234,7 +234,7 @@ impl LoadLoop {
                 notices::failing_zone(&self.events, event_namespace, zone);
             }
         }
-        self.loads.set_failing(failing);
+        self.loads.lock().failing_zones = failing;
     }
 
     /// Spreads the reads evenly over the window. A read covers one namespace, or all if the source can't divide them.
@@ -343,7 +343,8 @@ impl LoadLoop {
                 capacity_problem: resources.err().map(Box::new),
                 sample_length: samples.usual_length(),
             };
-            self.loads.set_source_report(namespace.clone(), report);
+            let reports = &mut self.loads.lock().namespaces;
+            reports.insert(namespace.clone(), report);
         }
     }
 
@@ -409,26 +410,6 @@ impl LoadLoop {
             // Weights that were proposed before the hold must not be written during it.
             self.proposals.withdraw(service);
         }
-
-        if window.announces_hold
-            && let Some(reason) = entry.hold_reason()
-        {
-            notices::hold(&self.events, &self.cluster, service, reason.report());
-        }
-        if window.announces_wait
-            && let Some(wait) = &entry.long_wait
-        {
-            notices::spread_stays(&self.events, &self.cluster, service, wait);
-        }
-        if let Some(pods) = &window.newly_pinned_pods {
-            notices::pinned_pods(&self.events, &self.cluster, service, pods);
-        }
-        if window.announces_busy_pods {
-            if let Some(pod) = &entry.full_pod {
-                notices::full_pod(&self.events, &self.cluster, service, pod);
-            } else if let Some(pods) = self.loads.cpu.get(service) {
-                notices::busy_pods(&self.events, &self.cluster, service, pods);
-            }
-        }
+        self.announce_window(window);
     }
 }

@@ -18,7 +18,7 @@ use super::lease::Leadership;
 use super::load::store::LoadStore;
 use super::work_queue::FailingSlices;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct ControllerState {
     /// Unset if no controller runs.
     pub leadership: OnceLock<Leadership>,
@@ -27,8 +27,6 @@ pub(crate) struct ControllerState {
     pub failing: ArcSwap<FailingSlices>,
     pub loads: Arc<LoadStore>,
     pub picking: ArcSwap<Picking>,
-    /// Signals a change of `scopes`, `failing` or `loads` to one waiter.
-    pub changed: Arc<Notify>,
 }
 
 /// What a leader has read beside its cache, and its picks. The default knows nothing.
@@ -46,21 +44,12 @@ pub(crate) struct Picking {
     pub summary: Option<PickingSummary>,
 }
 
-impl Default for ControllerState {
-    fn default() -> Self {
-        let changed = Arc::new(Notify::new());
-        Self {
-            leadership: OnceLock::new(),
-            scopes: Arc::default(),
-            failing: ArcSwap::default(),
-            loads: Arc::new(LoadStore::new(changed.clone())),
-            picking: ArcSwap::default(),
-            changed,
-        }
-    }
-}
-
 impl ControllerState {
+    /// Signals a change of `scopes`, `failing` or `loads` to one waiter.
+    pub(crate) fn changed(&self) -> &Notify {
+        &self.loads.changed
+    }
+
     pub(super) fn set_scopes(&self, scopes: Vec<Scope>) {
         self.set(&self.scopes, scopes);
     }
@@ -92,7 +81,7 @@ impl ControllerState {
     fn set<T: PartialEq>(&self, field: &ArcSwap<T>, value: T) {
         if **field.load() != value {
             field.store(Arc::new(value));
-            self.changed.notify_one();
+            self.changed().notify_one();
         }
     }
 

@@ -44,7 +44,7 @@ impl Indexer {
             sleep(MIN_PAUSE);
         }
         let controller = state.controller.clone();
-        let wake = move || controller.changed.notify_one();
+        let wake = move || controller.changed().notify_one();
         state.cluster.changes().subscribe(Subscriber::Status, wake);
         Self {
             state,
@@ -62,7 +62,7 @@ impl Indexer {
             let has_more = self.step();
             sleep((began.elapsed() * PAUSE_FACTOR).max(MIN_PAUSE));
             if !has_more {
-                futures::executor::block_on(self.state.controller.changed.notified());
+                futures::executor::block_on(self.state.controller.changed().notified());
             }
         }
     }

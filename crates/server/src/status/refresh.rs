@@ -85,7 +85,7 @@ impl Refresher {
             status.saving_history.store(Some(Arc::new(read)));
             status.savings.store(None);
             // The page asks again once the index has a new generation.
-            status.controller.changed.notify_one();
+            status.controller.changed().notify_one();
             tokio::time::sleep(pause).await;
         }
     }

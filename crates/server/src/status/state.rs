@@ -83,7 +83,7 @@ impl StatusState {
     /// Has the indexer update the bytes of all rows.
     pub(super) fn set_traffic(&self, traffic: Traffic) {
         self.traffic.store(Some(Arc::new(traffic)));
-        self.controller.changed.notify_one();
+        self.controller.changed().notify_one();
     }
 
     /// Shows fixed bytes, labelled as sample data.

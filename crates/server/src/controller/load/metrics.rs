@@ -26,13 +26,12 @@ pub(crate) struct LoadCollector {
 
 impl Collector for LoadCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        self.loads.read(|loads| {
-            encode_counts(&mut encoder, loads)?;
-            encode_zones(&mut encoder, loads, &self.cluster)?;
-            encode_overloads(&mut encoder, &loads.overloaded())?;
-            encode_timelines(&mut encoder, loads, &self.loads.cpu)?;
-            encode_utilization(&mut encoder, loads)
-        })
+        let loads = &*self.loads.lock();
+        encode_counts(&mut encoder, loads)?;
+        encode_zones(&mut encoder, loads, &self.cluster)?;
+        encode_overloads(&mut encoder, &loads.overloaded())?;
+        encode_timelines(&mut encoder, loads, &self.loads.cpu)?;
+        encode_utilization(&mut encoder, loads)
     }
 }
 

@@ -1,62 +1,68 @@
 //! The log lines and Events of the load loop. Events report changes of state, not each step.
 
-use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::cluster::usage::threads::PinnedPods;
 use zonewise_hints::cluster::usage::utilization::Utilization;
 use zonewise_hints::words;
-use zonewise_load::{FailingZone, FullPod, HoldReport, ONE_THREAD, SpreadWait, assumes_one_thread};
+use zonewise_load::{FailingZone, ONE_THREAD, assumes_one_thread};
 
+use super::LoadLoop;
+use super::history::ServiceWindow;
 use crate::controller::events::{EventState, Events};
 
-pub(super) fn hold(events: &Events, cluster: &Cluster, service: &str, hold: HoldReport) {
-    let message = format!("The zone weights stay, because {}.", hold.message);
-    announce(
-        events,
-        cluster,
-        service,
-        EventState::WeightsHeld(hold.reason),
-        message,
-    );
+impl LoadLoop {
+    pub(super) fn announce_window(&self, window: &ServiceWindow) {
+        let ServiceWindow { service, entry, .. } = window;
+        if window.announces_hold
+            && let Some(reason) = entry.hold_reason()
+        {
+            let hold = reason.report();
+            let message = format!("The zone weights stay, because {}.", hold.message);
+            self.announce(service, EventState::WeightsHeld(hold.reason), message);
+        }
+        if window.announces_wait
+            && let Some(wait) = &entry.long_wait
+        {
+            let message = format!("The spread stays, because {wait}.");
+            self.announce(service, EventState::SpreadStays, message);
+        }
+        if let Some(pods) = &window.newly_pinned_pods {
+            self.warn(service, EventState::PodsAtOneCore, pods.message());
+        }
+        if window.announces_busy_pods {
+            if let Some(pod) = &entry.full_pod {
+                let state = EventState::PodFull(pod.name.clone());
+                self.warn(service, state, pod.message());
+            } else if let Some(pods) = self.loads.cpu.get(service) {
+                self.warn(service, EventState::PodsBusy, busy_pods(pods));
+            }
+        }
+    }
+
+    /// Logs the message, and queues its Event.
+    fn warn(&self, service: &str, state: EventState, message: String) {
+        tracing::warn!(service, "{message}");
+        self.announce(service, state, message);
+    }
+
+    fn announce(&self, service: &str, state: EventState, message: String) {
+        if let Some(known) = self.cluster.service(service)
+            && let Some(uid) = &known.uid
+        {
+            self.events.announce(service, uid, state, message);
+        }
+    }
 }
 
-pub(super) fn spread_stays(events: &Events, cluster: &Cluster, service: &str, wait: &SpreadWait) {
-    let message = format!("The spread stays, because {wait}.");
-    announce(events, cluster, service, EventState::SpreadStays, message);
-}
-
-pub(super) fn busy_pods(events: &Events, cluster: &Cluster, service: &str, pods: Utilization) {
-    let mut message = format!(
+fn busy_pods(pods: Utilization) -> String {
+    let message = format!(
         "Some pods stay busy while others have headroom. The busiest uses {} of its CPU capacity, and the average pod {}. Run \
          `zonewise explain --live` for this Service.",
         words::share(Some(pods.busiest)),
         words::share(Some(pods.mean)),
     );
     if assumes_one_thread(pods) {
-        message = format!("{message} {ONE_THREAD}");
+        return format!("{message} {ONE_THREAD}");
     }
-    tracing::warn!(service, "{message}");
-    announce(events, cluster, service, EventState::PodsBusy, message);
-}
-
-pub(super) fn full_pod(events: &Events, cluster: &Cluster, service: &str, pod: &FullPod) {
-    let message = pod.message();
-    tracing::warn!(service, "{message}");
-    let state = EventState::PodFull(pod.name.clone());
-    announce(events, cluster, service, state, message);
-}
-
-pub(super) fn pinned_pods(events: &Events, cluster: &Cluster, service: &str, pods: &PinnedPods) {
-    let message = pods.message();
-    tracing::warn!(service, "{message}");
-    announce(events, cluster, service, EventState::PodsAtOneCore, message);
-}
-
-fn announce(events: &Events, cluster: &Cluster, service: &str, state: EventState, message: String) {
-    if let Some(known) = cluster.service(service)
-        && let Some(uid) = &known.uid
-    {
-        events.announce(service, uid, state, message);
-    }
+    message
 }
 
 /// Logs a failing zone. With `namespace`, which is zonewise's own, it also queues an Event there.

@@ -18,7 +18,7 @@ impl LoadLoop {
     pub(super) async fn run_sizes(&self) {
         for turn in (0..WINDOWS).cycle() {
             sleep(self.window()).await;
-            let is_measuring = self.loads.read(|it| !it.namespaces.is_empty());
+            let is_measuring = !self.loads.lock().namespaces.is_empty();
             if !is_measuring || !self.source.reads_by_namespace() {
                 self.loads.retain_cores(&[]);
                 continue;
@@ -33,12 +33,8 @@ impl LoadLoop {
     async fn read_sizes(&self, names: &[Arc<str>], turn: usize) {
         let namespaces: Vec<_> = by_namespace(names).collect();
         for (number, (namespace, services)) in namespaces.into_iter().enumerate() {
-            let (is_measured, is_known) = self.loads.read(|it| {
-                (
-                    it.namespaces.contains_key(namespace),
-                    it.cores.contains_key(namespace),
-                )
-            });
+            let is_measured = self.loads.lock().namespaces.contains_key(namespace);
+            let is_known = self.loads.lock().cores.contains_key(namespace);
             if is_measured || (is_known && number % WINDOWS != turn) {
                 continue;
             }

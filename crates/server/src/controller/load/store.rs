@@ -21,13 +21,13 @@ use zonewise_report::ServiceCores;
 
 use super::timeline::{LoopChange, Reading, Recent, Timeline};
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct LoadStore {
     loads: Mutex<Loads>,
     /// The newest reading of each Service, which can be newer than its last window.
     pub cpu: Utilizations,
     /// Wakes the status indexer.
-    changed: Arc<Notify>,
+    pub changed: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -60,7 +60,7 @@ pub(super) struct Loads {
     pub unavailable: Option<SourceError>,
     pub failing_zones: Vec<FailingZone>,
     /// Whether the source has ever answered this process.
-    has_answered: bool,
+    pub has_answered: bool,
     /// The Services whose rows show an older load.
     outdated: BTreeSet<Arc<str>>,
     /// Those of them whose advice assumes another share of the pods' CPU capacity.
@@ -150,21 +150,13 @@ impl Entry {
 }
 
 impl LoadStore {
-    pub(crate) fn new(changed: Arc<Notify>) -> Self {
-        Self {
-            loads: Mutex::default(),
-            cpu: Utilizations::default(),
-            changed,
-        }
-    }
-
     /// The load of the Service `namespace/name`, if something measures it.
     pub(crate) fn get(&self, service: &str) -> Option<ServiceLoad> {
-        Some(self.loads().services.get(service)?.load.clone())
+        Some(self.lock().services.get(service)?.load.clone())
     }
 
     pub(crate) fn overload_lasts(&self, service: &str) -> bool {
-        let loads = self.loads();
+        let loads = self.lock();
         loads
             .services
             .get(service)
@@ -173,7 +165,7 @@ impl LoadStore {
 
     /// Empty unless the pods of the Service have samples.
     pub(crate) fn pods(&self, service: &str) -> Arc<PodReadings> {
-        self.loads().pods.get(service).cloned().unwrap_or_default()
+        self.lock().pods.get(service).cloned().unwrap_or_default()
     }
 
     /// Call this after each change of `cpu`. If all pods get busier alike, or between two windows,
@@ -183,18 +175,16 @@ impl LoadStore {
             return;
         }
         if readings.is_empty() {
-            self.loads().pods.remove(service);
+            self.lock().pods.remove(service);
         } else {
-            self.loads()
-                .pods
-                .insert(service.clone(), Arc::new(readings));
+            self.lock().pods.insert(service.clone(), Arc::new(readings));
         }
         self.mark_outdated(service);
     }
 
     /// The CPU that stands for the traffic of a Service.
     pub(crate) fn cores(&self, service: &str) -> Option<f64> {
-        self.loads()
+        self.lock()
             .cores
             .get(split(service).0)?
             .get(service)
@@ -203,7 +193,7 @@ impl LoadStore {
 
     /// Replaces the cores of the Services of a `namespace`, and has the rows updated that differ.
     pub(crate) fn set_cores(&self, namespace: &str, new: ServiceCores) {
-        let loads = &mut *self.loads();
+        let loads = &mut *self.lock();
         let old = loads.cores.remove(namespace).unwrap_or_default();
         let names = old.keys().chain(new.keys());
         let changed = names.filter(|name| old.get(*name) != new.get(*name));
@@ -217,7 +207,7 @@ impl LoadStore {
     /// Forgets the cores of the namespaces that have none of these `services`.
     pub(crate) fn retain_cores(&self, services: &[Arc<str>]) {
         let kept: BTreeSet<&str> = services.iter().map(|name| split(name).0).collect();
-        let loads = &mut *self.loads();
+        let loads = &mut *self.lock();
         for (_, gone) in loads
             .cores
             .extract_if(.., |name, _| !kept.contains(&**name))
@@ -229,7 +219,7 @@ impl LoadStore {
 
     /// Adds to the timeline of a Service. Without a source of load, there are no timelines.
     pub(super) fn add_reading(&self, service: &Arc<str>, reading: Reading) {
-        let mut loads = self.loads();
+        let mut loads = self.lock();
         if loads.unavailable.is_some() {
             return;
         }
@@ -259,7 +249,7 @@ impl LoadStore {
         service: &Arc<str>,
         seen: Sighting,
     ) -> Option<RescueChange> {
-        let mut loads = self.loads();
+        let mut loads = self.lock();
         let window = loads.window.unwrap_or(Duration::from_mins(1));
         let change = loads.rescues.observe(service, seen, window)?;
         drop(loads);
@@ -275,7 +265,7 @@ impl LoadStore {
         has_help: bool,
         now: Timestamp,
     ) -> Option<Timestamp> {
-        let loads = self.loads();
+        let loads = self.lock();
         let window = loads.window?;
         if has_help {
             return now.checked_add(window).ok();
@@ -285,7 +275,7 @@ impl LoadStore {
 
     /// Counts a rescue, and adds it to the timeline.
     pub(crate) fn add_rescue(&self, service: &str, change: RescueChange) {
-        let mut loads = self.loads();
+        let mut loads = self.lock();
         if change.is_start {
             loads.rescues_started += 1;
         }
@@ -297,7 +287,7 @@ impl LoadStore {
 
     /// What the state of the safety net needs beyond the load.
     pub(crate) fn facts(&self, service: &str) -> ReplicaFacts {
-        let loads = self.loads();
+        let loads = self.lock();
         let mut sample_problem = loads
             .services
             .get(service)
@@ -326,9 +316,9 @@ impl LoadStore {
 
     pub(crate) fn set_failing_repair(&self, service: &Arc<str>, fails: bool) {
         let has_changed = if fails {
-            self.loads().failing_repairs.insert(service.clone())
+            self.lock().failing_repairs.insert(service.clone())
         } else {
-            self.loads().failing_repairs.remove(service)
+            self.lock().failing_repairs.remove(service)
         };
         if has_changed {
             self.mark_outdated(service);
@@ -337,12 +327,12 @@ impl LoadStore {
 
     /// Returns whether that is news.
     pub(crate) fn set_lacks_webhook(&self, lacks_webhook: bool) -> bool {
-        std::mem::replace(&mut self.loads().lacks_webhook, lacks_webhook) != lacks_webhook
+        std::mem::replace(&mut self.lock().lacks_webhook, lacks_webhook) != lacks_webhook
     }
 
     /// Returns whether that is news.
     pub(super) fn set_unreachable(&self, is_unreachable: bool) -> bool {
-        std::mem::replace(&mut self.loads().is_unreachable, is_unreachable) != is_unreachable
+        std::mem::replace(&mut self.lock().is_unreachable, is_unreachable) != is_unreachable
     }
 
     pub(crate) fn mark_all_outdated(&self, cluster: &Cluster) {
@@ -353,13 +343,13 @@ impl LoadStore {
 
     /// Has the rows of a Service updated.
     pub(crate) fn mark_outdated(&self, service: &Arc<str>) {
-        self.loads().outdated.insert(service.clone());
+        self.lock().outdated.insert(service.clone());
         self.changed.notify_one();
     }
 
     /// Records a change that a slice has stored.
     pub(crate) fn add_change(&self, service: &str, change: LoopChange) {
-        let mut loads = self.loads();
+        let mut loads = self.lock();
         if change.is_help() {
             loads.helps += 1;
         }
@@ -371,12 +361,12 @@ impl LoadStore {
     }
 
     pub(crate) fn timeline(&self, service: &str) -> Option<TimelineReport> {
-        Some(self.loads().timelines.get(service)?.report())
+        Some(self.lock().timelines.get(service)?.report())
     }
 
     /// The Services that needed help in the last day, and when. `None` if this replica has no timelines, and so can't know.
     pub(crate) fn needed_help(&self) -> Option<BTreeMap<Arc<str>, Timestamp>> {
-        let loads = self.loads();
+        let loads = self.lock();
         if loads.timelines.is_empty() {
             return None;
         }
@@ -391,12 +381,12 @@ impl LoadStore {
     }
 
     pub(crate) fn recent(&self, service: &str) -> Option<Recent> {
-        Some(self.loads().timelines.get(service)?.recent())
+        Some(self.lock().timelines.get(service)?.recent())
     }
 
     /// The problem of the source that leaves this Service without samples.
     pub(crate) fn problem_of(&self, service: &str) -> Option<SourceError> {
-        let loads = self.loads();
+        let loads = self.lock();
         if !loads.services.get(service)?.lacks_samples {
             return None;
         }
@@ -428,7 +418,7 @@ impl LoadStore {
 
     /// Replaces the last window of a Service, and has its rows updated.
     pub(super) fn set_entry(&self, service: &Arc<str>, mut entry: Entry) {
-        let mut loads = self.loads();
+        let mut loads = self.lock();
         let known_mean = loads
             .services
             .get(service)
@@ -459,7 +449,7 @@ impl LoadStore {
     /// Forgets the other Services, and the problems of namespaces that have none left. This has
     /// their rows built again, so `cpu` must have forgotten them before.
     pub(crate) fn retain(&self, keep: impl Fn(&str) -> bool) {
-        let loads = &mut *self.loads();
+        let loads = &mut *self.lock();
         let gone = loads.services.extract_if(.., |name, _| !keep(name));
         loads.outdated.extend(gone.map(|(name, _)| name));
         loads.outdated_advice.retain(|name| keep(name));
@@ -476,7 +466,7 @@ impl LoadStore {
     /// incident still asks what happened, so one that shows help stays for its day.
     pub(super) fn end_timelines(&self, is_measured: impl Fn(&str) -> bool, cluster: &Cluster) {
         let now = Timestamp::now();
-        self.loads().timelines.retain(|name, timeline| {
+        self.lock().timelines.retain(|name, timeline| {
             if is_measured(name) {
                 return true;
             }
@@ -490,16 +480,16 @@ impl LoadStore {
 
     /// Takes a Service whose load changed since it was last taken.
     pub(crate) fn take_outdated(&self) -> Option<Arc<str>> {
-        self.loads().outdated.pop_first()
+        self.lock().outdated.pop_first()
     }
 
     /// Whether the pods' spare CPU has changed enough for other advice since the last call.
     pub(crate) fn take_outdated_advice(&self, service: &str) -> bool {
-        self.loads().outdated_advice.remove(service)
+        self.lock().outdated_advice.remove(service)
     }
 
     pub(super) fn begin_window(&self, window: Duration, wanted: usize) {
-        let mut loads = self.loads();
+        let mut loads = self.lock();
         loads.window = Some(window);
         loads.wanted = wanted;
     }
@@ -509,36 +499,13 @@ impl LoadStore {
         self.cpu.keep_only(std::iter::empty());
         self.retain(|_| false);
         self.retain_cores(&[]);
-        self.loads().timelines.clear();
-        self.set_unavailable(None);
-        self.set_failing(Vec::new());
+        let mut loads = self.lock();
+        loads.timelines.clear();
+        loads.unavailable = None;
+        loads.failing_zones = Vec::new();
     }
 
-    pub(super) fn set_source_report(&self, namespace: Arc<str>, report: SourceReport) {
-        self.loads().namespaces.insert(namespace, report);
-    }
-
-    pub(super) fn set_unavailable(&self, why: Option<SourceError>) {
-        self.loads().unavailable = why;
-    }
-
-    pub(super) fn set_failing(&self, zones: Vec<FailingZone>) {
-        self.loads().failing_zones = zones;
-    }
-
-    pub(super) fn note_answer(&self) {
-        self.loads().has_answered = true;
-    }
-
-    pub(super) fn has_answered(&self) -> bool {
-        self.loads().has_answered
-    }
-
-    pub(super) fn read<T>(&self, read: impl FnOnce(&Loads) -> T) -> T {
-        read(&self.loads())
-    }
-
-    fn loads(&self) -> MutexGuard<'_, Loads> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Loads> {
         self.loads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -20,64 +20,63 @@ pub(super) const MAX_LISTED: usize = 100;
 impl LoadStore {
     /// `None` if the replica has neither a controller nor samples from files.
     pub(crate) fn summary(&self, leadership: Option<&Leadership>) -> Option<LoadSummary> {
-        self.read(|loads| {
-            let problem = loads.problem();
-            // The first arm that applies wins. Without a controller, the loads come from files.
-            let state = match leadership {
-                None if loads.services.is_empty() => return None,
-                Some(_) if loads.wanted == 0 || loads.unavailable.is_some() => LoadState::Off,
-                Some(leadership) if !leadership.is_leader() => LoadState::Follower,
-                Some(_) if problem.is_some() => LoadState::Failing,
-                Some(_) if loads.namespaces.is_empty() => LoadState::Pending,
-                _ => LoadState::Ok,
-            };
+        let loads = &*self.lock();
+        let problem = loads.problem();
+        // The first arm that applies wins. Without a controller, the loads come from files.
+        let state = match leadership {
+            None if loads.services.is_empty() => return None,
+            Some(_) if loads.wanted == 0 || loads.unavailable.is_some() => LoadState::Off,
+            Some(leadership) if !leadership.is_leader() => LoadState::Follower,
+            Some(_) if problem.is_some() => LoadState::Failing,
+            Some(_) if loads.namespaces.is_empty() => LoadState::Pending,
+            _ => LoadState::Ok,
+        };
 
-            let measured = loads
-                .services
-                .values()
-                .filter(|entry| entry.load.measurement.is_ok());
-            let overloaded = loads.overloaded().into_iter().take(MAX_LISTED);
-            let overloaded = overloaded.map(|(service, overload)| Overloaded {
-                service: service.clone(),
-                overload,
-                uneven: loads.services[service].has_headroom,
-                follows_load: loads.services[service].is_learned.is_some(),
-                hold: loads.services[service].hold_reason().map(Hold::report),
-            });
-            let states = loads.services.values().filter_map(|entry| entry.is_learned);
-            let failing = loads.failing_zones.iter().map(|failing| FailingZone {
-                zone: failing.zone.clone(),
-                until: Time(failing.until),
-                message: failing.hold().to_string(),
-            });
+        let measured = loads
+            .services
+            .values()
+            .filter(|entry| entry.load.measurement.is_ok());
+        let overloaded = loads.overloaded().into_iter().take(MAX_LISTED);
+        let overloaded = overloaded.map(|(service, overload)| Overloaded {
+            service: service.clone(),
+            overload,
+            uneven: loads.services[service].has_headroom,
+            follows_load: loads.services[service].is_learned.is_some(),
+            hold: loads.services[service].hold_reason().map(Hold::report),
+        });
+        let states = loads.services.values().filter_map(|entry| entry.is_learned);
+        let failing = loads.failing_zones.iter().map(|failing| FailingZone {
+            zone: failing.zone.clone(),
+            until: Time(failing.until),
+            message: failing.hold().to_string(),
+        });
 
-            let sources = || loads.namespaces.values();
-            let sample_length = sources().filter_map(|it| it.sample_length).max();
-            let capacity_problem = sources().find_map(|it| it.capacity_problem.as_deref());
-            let slow = loads.services.values().filter_map(|it| it.slow_samples);
-            let timelines = loads.timelines.values().map(Box::as_ref);
+        let sources = || loads.namespaces.values();
+        let sample_length = sources().filter_map(|it| it.sample_length).max();
+        let capacity_problem = sources().find_map(|it| it.capacity_problem.as_deref());
+        let slow = loads.services.values().filter_map(|it| it.slow_samples);
+        let timelines = loads.timelines.values().map(Box::as_ref);
 
-            Some(LoadSummary {
-                state,
-                problem,
-                unavailable: loads.unavailable.clone(),
-                learned: states.filter(|is_learned| *is_learned).count(),
-                failing_zones: failing.collect(),
-                window_seconds: loads.window.map(|it| it.as_secs_f64()),
-                // Loads from files have no loop that counts them as wanted.
-                services: loads.wanted.max(loads.services.len()),
-                measured: measured.clone().count(),
-                overloaded: overloaded.collect(),
-                holds: holds(loads),
-                sample_seconds: sample_length.map(|it| it.as_secs_f64()),
-                with_slow_samples: slow.count(),
-                slow_cpu_targets: slow_cpu_targets(loads),
-                without_capacity: measured.filter(|entry| entry.lacks_capacity).count(),
-                capacity_problem: capacity_problem.cloned(),
-                busy: busy(loads),
-                staying_spreads: staying_spreads(loads),
-                needed_help: count_needed_help(timelines, Timestamp::now()),
-            })
+        Some(LoadSummary {
+            state,
+            problem,
+            unavailable: loads.unavailable.clone(),
+            learned: states.filter(|is_learned| *is_learned).count(),
+            failing_zones: failing.collect(),
+            window_seconds: loads.window.map(|it| it.as_secs_f64()),
+            // Loads from files have no loop that counts them as wanted.
+            services: loads.wanted.max(loads.services.len()),
+            measured: measured.clone().count(),
+            overloaded: overloaded.collect(),
+            holds: holds(loads),
+            sample_seconds: sample_length.map(|it| it.as_secs_f64()),
+            with_slow_samples: slow.count(),
+            slow_cpu_targets: slow_cpu_targets(loads),
+            without_capacity: measured.filter(|entry| entry.lacks_capacity).count(),
+            capacity_problem: capacity_problem.cloned(),
+            busy: busy(loads),
+            staying_spreads: staying_spreads(loads),
+            needed_help: count_needed_help(timelines, Timestamp::now()),
         })
     }
 }
