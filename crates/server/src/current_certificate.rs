@@ -13,7 +13,8 @@ use zonewise_client::certs::serving::ServingCertificate;
 #[derive(Debug)]
 pub(crate) struct CurrentCertificate {
     current: ArcSwapOption<ServingCertificate>,
-    metrics: Metrics,
+    /// Has the gauges of expiry, and counts failed reloads.
+    pub metrics: Metrics,
 }
 
 impl CurrentCertificate {
@@ -39,10 +40,6 @@ impl CurrentCertificate {
         self.current.store(Some(Arc::new(certificate.clone())));
         self.metrics
             .set_certificate_expiration("serving", certificate.not_after());
-    }
-
-    pub(crate) fn count_reload_error(&self) {
-        self.metrics.certificate_reload_errors.inc();
     }
 }
 

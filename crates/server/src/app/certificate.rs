@@ -10,8 +10,8 @@ use super::tasks::Tasks;
 use crate::controller::certificates::metrics::CertificateMetrics;
 use crate::controller::certificates::rules::CertificateRules;
 use crate::controller::certificates::secret::SecretName;
-use crate::controller::certificates::trust_monitor::{self, TrustMonitor};
-use crate::controller::certificates::{self, CertificateDeps};
+use crate::controller::certificates::state::ConfigurationCache;
+use crate::controller::certificates::{self, CertificateDeps, trust_monitor};
 use crate::current_certificate::CurrentCertificate;
 use crate::server::app::App;
 use crate::server::tls::{self, CertificateFiles};
@@ -57,19 +57,17 @@ impl CertificateSource {
                 if let Some(controller) = controller
                     && !controller.configurations.is_empty()
                 {
-                    let monitor = TrustMonitor {
-                        client: controller.client,
-                        configurations: controller.configurations,
-                        current: current.clone(),
-                        metrics: CertificateMetrics::register(registry),
-                    };
-                    tasks.spawn("the trust monitor", trust_monitor::run(monitor));
+                    let metrics = CertificateMetrics::register(registry);
+                    let cache = ConfigurationCache::new(controller.configurations);
+                    let run =
+                        trust_monitor::run(controller.client, cache, current.clone(), metrics);
+                    tasks.spawn("the trust monitor", run);
                 }
                 Ok(current)
             }
             Self::Secret { name, rules } => {
                 let controller = controller.ok_or(StartError::NoController)?;
-                let current = CurrentCertificate::none(metrics.clone());
+                let current = CurrentCertificate::none(metrics);
                 let deps = CertificateDeps {
                     client: controller.client,
                     secret: SecretName {
@@ -83,7 +81,6 @@ impl CertificateSource {
                     current: current.clone(),
                     readiness: app.readiness.clone(),
                     metrics: CertificateMetrics::register_all(registry),
-                    serving_metrics: metrics,
                 };
                 tasks.spawn(TASK, certificates::run(deps));
                 Ok(current)

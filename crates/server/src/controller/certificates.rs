@@ -48,7 +48,7 @@ use super::lease::Leadership;
 use super::owner::OwnerDeployment;
 use crate::change_log::ChangeLog;
 use crate::current_certificate::CurrentCertificate;
-use crate::telemetry::{Metrics, Readiness};
+use crate::telemetry::Readiness;
 
 pub(crate) struct CertificateDeps {
     pub client: Client,
@@ -63,8 +63,6 @@ pub(crate) struct CertificateDeps {
     /// Becomes ready once the serving certificate is trusted.
     pub readiness: Readiness,
     pub metrics: CertificateMetrics,
-    /// Holds the expiry gauges.
-    pub serving_metrics: Metrics,
 }
 
 /// The minimum time between reconciliations.
@@ -245,9 +243,8 @@ impl CertificateController {
 
         if let Some(ca) = &contents.signing {
             let until = ca.certificate.validity.until.unix_timestamp();
-            self.deps
-                .serving_metrics
-                .set_certificate_expiration("ca", until);
+            let metrics = &self.deps.current.metrics;
+            metrics.set_certificate_expiration("ca", until);
         }
 
         let cache = &self.cache;

@@ -89,7 +89,7 @@ pub(crate) async fn reload(
             tracing::info!(file, "serving certificate reloaded");
         }
         Err(error) => {
-            certificate.count_reload_error();
+            certificate.metrics.certificate_reload_errors.inc();
             tracing::warn!(
                 %error,
                 "reloading the serving certificate failed, keeping the previous one"

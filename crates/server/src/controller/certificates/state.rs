@@ -78,26 +78,22 @@ impl ConfigurationCache {
 /// When each CA, identified by its public key, was first seen in all webhook configurations. The time resets if a
 /// configuration loses the CA.
 #[derive(Debug, Default)]
-pub(crate) struct TrustTimes(Vec<(Vec<u8>, Instant)>);
+pub(crate) struct TrustTimes(BTreeMap<Vec<u8>, Instant>);
 
 impl TrustTimes {
     /// Records that exactly these public keys were in every bundle at the time `at`.
     pub(crate) fn record<'k>(&mut self, trusted: impl IntoIterator<Item = &'k [u8]>, at: Instant) {
-        let mut times = Vec::new();
+        let earlier = std::mem::take(&mut self.0);
         for key in trusted {
-            let since = match self.0.iter().find(|(known, _)| known == key) {
-                Some((_, since)) => *since,
-                None => at,
-            };
-            times.push((key.to_vec(), since));
+            let since = earlier.get(key).copied().unwrap_or(at);
+            self.0.insert(key.to_vec(), since);
         }
-        self.0 = times;
     }
 
     /// Whether the CA with this public key has been trusted for at least `time`, as of `at`.
     pub(crate) fn trusted_for(&self, key: &[u8], time: Duration, at: Instant) -> bool {
-        let mut known = self.0.iter();
-        known.any(|(known, since)| known == key && at.duration_since(*since) >= time)
+        let since = self.0.get(key);
+        since.is_some_and(|since| at.duration_since(*since) >= time)
     }
 }
 

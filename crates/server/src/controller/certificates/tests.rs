@@ -13,6 +13,7 @@ use serde_json::json;
 use super::state::ConfigurationRead;
 use super::*;
 use crate::controller::lease::{Elector, LeaseSettings};
+use crate::telemetry::Metrics;
 use zonewise_client::webhook_configuration::Kind;
 
 const NAME: &str = "zonewise.zonewise.svc";
@@ -51,10 +52,9 @@ fn replica() -> CertificateReplica {
         }],
         owner: None,
         leadership: Elector::new(client.clone(), settings).leadership(),
-        current: CurrentCertificate::none(serving_metrics.clone()),
+        current: CurrentCertificate::none(serving_metrics),
         readiness: Readiness::default(),
         metrics: CertificateMetrics::register_all(&mut registry),
-        serving_metrics,
         client,
     });
     CertificateReplica {

@@ -17,24 +17,21 @@ use zonewise_client::webhook_configuration::{ConfigurationName, Trust, worst};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 
-pub(crate) struct TrustMonitor {
-    pub client: Client,
-    pub configurations: Vec<ConfigurationName>,
-    pub current: Arc<CurrentCertificate>,
-    pub metrics: CertificateMetrics,
-}
-
 /// Checks periodically that the webhook configurations trust a certificate that was loaded from files. Runs until the
 /// process exits.
-pub(crate) async fn run(monitor: TrustMonitor) {
-    let mut cache = ConfigurationCache::new(monitor.configurations.clone());
+pub(crate) async fn run(
+    client: Client,
+    mut cache: ConfigurationCache,
+    current: Arc<CurrentCertificate>,
+    metrics: CertificateMetrics,
+) {
     let mut log = ChangeLog::default();
     loop {
-        cache.refresh(&monitor.client).await;
-        if let Some(serving) = monitor.current.get() {
+        cache.refresh(&client).await;
+        if let Some(serving) = current.get() {
             let now = OffsetDateTime::now_utc();
             let trust = check(cache.known(), serving.chain(), Issuer::External, now);
-            report(trust, &monitor.metrics, &mut log);
+            report(trust, &metrics, &mut log);
         }
         sleep(INTERVAL).await;
     }
