@@ -3,10 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use tokio::sync::watch;
 use zonewise_client::duration::HumanDuration;
 
 use super::tasks::{ELECTION, Ended, METRICS_SERVER, Tasks, WEBHOOK_SERVER};
-use crate::server::drain::{DrainControl, Phase};
+use crate::server::drain::Phase;
 use crate::telemetry::Readiness;
 
 /// Why the application stops without a complete shutdown.
@@ -31,7 +32,7 @@ pub struct Addresses {
 pub struct Running {
     pub addresses: Addresses,
     pub(super) tasks: Tasks,
-    pub(super) control: DrainControl,
+    pub(super) control: watch::Sender<Phase>,
     pub(super) readiness: Readiness,
 }
 
@@ -59,7 +60,7 @@ impl Running {
             HumanDuration(delay)
         );
         readiness.shut_down();
-        control.enter(Phase::Draining);
+        control.send_replace(Phase::Draining);
 
         let mut closing = std::pin::pin!(tokio::time::sleep(delay));
         let mut is_closing = false;
@@ -67,7 +68,7 @@ impl Running {
         while tasks.any_running(&[WEBHOOK_SERVER, ELECTION]) {
             tokio::select! {
                 () = &mut closing, if !is_closing => {
-                    control.enter(Phase::Closing);
+                    control.send_replace(Phase::Closing);
                     is_closing = true;
                 }
                 ended = tasks.next_ended() => match ended {

@@ -7,6 +7,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
+use strum::VariantNames as _;
 
 use super::work_queue::WriteOutcome;
 use crate::telemetry::{AddMetric as _, Labels};
@@ -38,7 +39,7 @@ impl ControllerMetrics {
             "Patches that resubmit a slice or remove its hints: stored, unchanged, gone, conflict or failed",
         );
         // Each series starts at 0, so that `increase` in Prometheus sees the first count.
-        for result in ["stored", "unchanged", "gone", "conflict", "failed"] {
+        for &result in WriteOutcome::VARIANTS {
             drop(patches.get_or_create(&[("result", result)]));
         }
         // A millisecond to about 4 seconds.
@@ -97,13 +98,7 @@ impl ControllerMetrics {
     }
 
     pub(crate) fn count_patch(&self, outcome: WriteOutcome) {
-        let result = match outcome {
-            WriteOutcome::Stored(_) => "stored",
-            WriteOutcome::Unchanged => "unchanged",
-            WriteOutcome::Gone => "gone",
-            WriteOutcome::Conflict => "conflict",
-            WriteOutcome::Failed => "failed",
-        };
+        let result = outcome.into();
         self.patches.get_or_create(&[("result", result)]).inc();
     }
 

@@ -63,7 +63,9 @@ pub(crate) struct FailingSlice {
 /// The failing slices of each Service (`namespace/name`), sorted by name.
 pub(crate) type FailingSlices = BTreeMap<Arc<str>, Vec<FailingSlice>>;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Its name is the value of the `result` label in metrics.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[strum(serialize_all = "lowercase")]
 pub(crate) enum WriteOutcome {
     /// Holds the hash of the new resourceVersion.
     Stored(NameHash),

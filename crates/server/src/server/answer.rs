@@ -14,20 +14,12 @@ use super::budget::{LARGE, Reservation};
 use super::request::RequestError;
 use crate::telemetry::Labels;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Its name is the value of the `webhook` label in metrics.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub(super) enum WebhookKind {
     Mutate,
     Validate,
-}
-
-impl WebhookKind {
-    /// The value of the `webhook` label in metrics.
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Mutate => "mutate",
-            Self::Validate => "validate",
-        }
-    }
 }
 
 /// Reads a review and answers it before `deadline`.
@@ -103,7 +95,7 @@ fn review(
     memory.resize(answer.body.len())?;
     Ok(ReviewOutput {
         labels: [
-            ("webhook", webhook.as_str()),
+            ("webhook", webhook.into()),
             ("operation", answer.operation.as_str()),
             ("decision", answer.decision),
             ("reason", answer.reason),

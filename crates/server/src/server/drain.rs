@@ -15,20 +15,10 @@ pub(crate) enum Phase {
 #[derive(Debug, Clone)]
 pub(crate) struct Drain(watch::Receiver<Phase>);
 
-/// Sets the phase.
-#[derive(Debug)]
-pub(crate) struct DrainControl(watch::Sender<Phase>);
-
-/// Starts in [`Phase::Serving`].
-pub(crate) fn channel() -> (DrainControl, Drain) {
+/// Starts in [`Phase::Serving`]. The sender sets the phase.
+pub(crate) fn channel() -> (watch::Sender<Phase>, Drain) {
     let (sender, receiver) = watch::channel(Phase::Serving);
-    (DrainControl(sender), Drain(receiver))
-}
-
-impl DrainControl {
-    pub(crate) fn enter(&self, phase: Phase) {
-        self.0.send_replace(phase);
-    }
+    (sender, Drain(receiver))
 }
 
 impl Drain {
