@@ -12,6 +12,7 @@ use crate::api_server::leading::LeaderApi;
 use crate::api_server::watches::Resource;
 use crate::binary::Serve;
 use crate::builders::Build as _;
+use crate::prometheus_server::{Prometheus, cadvisor};
 use crate::wait::rises_by;
 
 const FLAGS: [(&str, &str); 2] = [("--default-mode", "Overlap"), ("--weights-from", "load")];
@@ -201,9 +202,46 @@ async fn a_leader_exports_no_saving_before_it_has_read_the_routes() {
     let has_problem = || status(&serve, "summary", "/picking/problem").is_string();
     until("a problem", has_problem, true).await;
     assert!(!has_saving(&serve));
+    let share = || status(&serve, "savings", "/total/now/inZone").as_f64();
+    assert_eq!(share(), Some(0.0));
 
     api.calls().ingresses = None;
     until("a saving", || has_saving(&serve), true).await;
+    until("a saving on the page", || share() > Some(0.0), true).await;
+}
+
+#[tokio::test]
+async fn a_leader_claims_no_dollars_before_it_has_read_the_routes() {
+    let pods = (0..12).flat_map(|pod| cadvisor("shop", &format!("web-{pod}"), 1e6));
+    let Some(bytes) = Prometheus::with(&pods.collect::<Vec<_>>()).start() else {
+        return;
+    };
+    let api = cluster();
+    add(&api, "shop/web", "PreferZone", "capacity");
+    api.set_metrics(usage);
+    api.calls().ingresses = Some(Fault::status(500, "InternalError"));
+    let flags = [
+        ("--prometheus-url", bytes.url()),
+        ("--price-per-gb", "0.04"),
+    ];
+    let serve = start(&api, &flags).await;
+    let has_problem = || status(&serve, "summary", "/picking/problem").is_string();
+    until("a problem", has_problem, true).await;
+    let dollars = || {
+        let metric = serve
+            .metrics()
+            .values("zonewise_monthly_saved_dollars", &[]);
+        [
+            metric.first().copied(),
+            status(&serve, "summary", "/traffic/monthlySavedByZonewise").as_f64(),
+            status(&serve, "savings", "/total/now/dollars").as_f64(),
+        ]
+    };
+    until("bytes, but no saving", dollars, [Some(0.0); 3]).await;
+
+    api.calls().ingresses = None;
+    let are_saved = || dollars().map(|it| it > Some(0.0));
+    until("a saving everywhere", are_saved, [true; 3]).await;
 }
 
 #[tokio::test]

@@ -45,6 +45,11 @@ pub(crate) struct Picking {
 }
 
 impl ControllerState {
+    /// False if no controller runs.
+    pub(crate) fn is_leader(&self) -> bool {
+        self.leadership.get().is_some_and(Leadership::is_leader)
+    }
+
     /// Signals a change of `scopes`, `failing` or `loads` to one waiter.
     pub(crate) fn changed(&self) -> &Notify {
         &self.loads.changed

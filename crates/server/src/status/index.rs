@@ -14,7 +14,7 @@ use zonewise_hints::decide::input::same_zone::lends;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::Keyword;
 use zonewise_report::{
-    Category, NetCounts, NetReport, QualityReport, RowDetails, Savings, ServiceRow, Totals,
+    Category, Credit, NetCounts, NetReport, QualityReport, RowDetails, Savings, ServiceRow, Totals,
     kubernetes_in_zone,
 };
 
@@ -29,7 +29,6 @@ pub(super) struct ServiceIndex {
     /// Sorted by name. Generations share the entries that did not change.
     pub services: Vec<Arc<IndexedService>>,
     pub totals: Totals,
-    pub savings: Savings,
     pub opted_in: usize,
     pub rewrites: Rewrites,
     pub safety_net: Option<NetCounts>,
@@ -42,12 +41,6 @@ impl ServiceIndex {
         Self {
             generation: Timestamp::now().as_millisecond().max(self.generation + 1),
             totals: Totals::of(rows),
-            savings: Savings::of(services.iter().flat_map(|service| {
-                service
-                    .rows
-                    .iter()
-                    .map(|row| (row, service.kubernetes_in_zone))
-            })),
             opted_in: services
                 .iter()
                 .filter(|service| service.is_opted_in)
@@ -63,6 +56,15 @@ impl ServiceIndex {
             .services
             .binary_search_by_key(&name, |service| &service.name);
         Some(&self.services[position.ok()?])
+    }
+
+    /// The sum of all credits. It is not stored, because an index can outlast a term.
+    pub(super) fn savings(&self, is_leader: bool) -> Savings {
+        let credits = self.services.iter().map(|it| it.credit(is_leader));
+        let dollars = credits.filter_map(|it| it.monthly_dollars);
+        Savings {
+            monthly_saved_by_zonewise: dollars.reduce(|sum, next| sum + next),
+        }
     }
 
     pub(super) fn is_synced(&self) -> bool {
@@ -152,6 +154,20 @@ impl IndexedService {
             without_hints_since,
             history: history.as_slice().into(),
         })
+    }
+
+    /// What zonewise saves for the Service. The status API and the metrics take it from here.
+    ///
+    /// Until the leader has examined the Service, its traffic may bypass the hints, so only a loss
+    /// counts. Prometheus would also keep a false saving. Other replicas examine nothing, and so
+    /// have nothing to wait for.
+    pub(super) fn credit(&self, is_leader: bool) -> Credit {
+        let mut credit = Credit::of(&self.rows, self.kubernetes_in_zone);
+        if is_leader && !self.is_examined {
+            credit.in_zone = credit.in_zone.min(0.0);
+            credit.monthly_dollars = credit.monthly_dollars.map(|it| it.min(0.0));
+        }
+        credit
     }
 
     /// The measured bytes a second, if hints can change their cost. Otherwise 0.

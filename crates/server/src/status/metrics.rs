@@ -172,7 +172,8 @@ impl Collector for OutcomeCollector {
             money::encode_source(&mut encoder, traffic)?;
         }
         if let Some(totals) = &index.totals.traffic {
-            money::encode_totals(&mut encoder, totals, index.savings)?;
+            let savings = index.savings(self.state.controller.is_leader());
+            money::encode_totals(&mut encoder, totals, savings)?;
         }
         if self.max_services == 0 {
             return Ok(());

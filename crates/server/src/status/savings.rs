@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use zonewise_report::{Credit, SavingReport};
+use zonewise_report::SavingReport;
 
-use super::index::IndexedService;
 use super::response::{JsonResult, json};
 use super::state::StatusState;
 use super::traffic::SavingsAnswer;
@@ -25,8 +24,11 @@ pub(super) fn respond(state: &StatusState) -> JsonResult {
 
     let read = state.saving_history.load_full();
     let history = read.as_deref().and_then(|it| it.as_ref().ok());
+    let is_leader = state.controller.is_leader();
     let services = index.services.iter();
-    let services: Vec<_> = services.map(|it| (&*it.rows, it.credit())).collect();
+    let services: Vec<_> = services
+        .map(|it| (&*it.rows, it.credit(is_leader)))
+        .collect();
     let report = state
         .inputs()
         .with_survey(|survey| SavingReport::of_replica(&survey, &services, history));
@@ -37,10 +39,4 @@ pub(super) fn respond(state: &StatusState) -> JsonResult {
     });
     state.savings.store(Some(answer.clone()));
     Ok(json(&*answer))
-}
-
-impl IndexedService {
-    pub(super) fn credit(&self) -> Credit {
-        Credit::of(&self.rows, self.kubernetes_in_zone)
-    }
 }

@@ -35,13 +35,14 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
     let index = state.index.load();
     let controller = &state.controller;
     let leadership = controller.leadership.get();
+    let is_leader = controller.is_leader();
     let failing = controller.failing.load();
     ReplicaSummary {
         generation: index.generation,
         replica: ReplicaIdentity {
             name: state.settings.replica.clone(),
             version: VERSION.to_owned(),
-            leader: leadership.is_some_and(Leadership::is_leader),
+            leader: is_leader,
         },
         leader: leadership.and_then(Leadership::holder),
         controller: leadership.is_some(),
@@ -71,7 +72,7 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
             .traffic
             .load()
             .as_ref()
-            .map(|traffic| traffic.summary(index.savings)),
+            .map(|traffic| traffic.summary(index.savings(is_leader))),
     }
 }
 

@@ -22,22 +22,19 @@ fn dollars(service: &IndexedService, credit: Credit) -> Option<f64> {
     credit.monthly_dollars
 }
 
-/// Only a replica that `has_controller` can examine Services.
+/// `is_leader` is false in a replica without a controller.
 pub(super) fn encode(
     encoder: &mut DescriptorEncoder<'_>,
     index: &ServiceIndex,
-    has_controller: bool,
+    is_leader: bool,
 ) -> fmt::Result {
     // An empty index would look like a time without savings.
     if !index.is_synced() {
         return Ok(());
     }
-    let mut services: Vec<_> = index.services.iter().map(|it| (it, it.credit())).collect();
+    let services = index.services.iter().map(|it| (it, it.credit(is_leader)));
+    let mut services: Vec<_> = services.collect();
     services.retain(|(_, credit)| credit.in_zone != 0.0);
-    // Prometheus would keep a saving for traffic that has bypassed the hints.
-    if has_controller {
-        services.retain(|(service, credit)| service.is_examined || credit.in_zone < 0.0);
-    }
     let help = "Services that keep more or less in zone than under Kubernetes' own routing. Absent on a follower";
     gauge(encoder, SERVICES, help, number(services.len() as u64))?;
 
