@@ -46,6 +46,18 @@ fn a_full_pod_in_an_isolated_zone_is_an_overload() {
 }
 
 #[test]
+fn pods_that_fail_their_probes_are_a_problem_even_if_all_do() {
+    for failing in [1, 2] {
+        let mut objects = objects(&[("a", 0), ("b", 0)]);
+        for pod in 0..failing {
+            objects[1]["endpoints"][pod]["conditions"] = json!({"ready": true, "serving": false});
+        }
+        let (_, text) = run(&objects, "explain web");
+        assert!(text.contains(&format!("to {failing} dead pod")), "{text}");
+    }
+}
+
+#[test]
 fn a_load_is_uneven_only_if_the_pods_are_known_to_have_headroom() {
     for (capacity, is_uneven) in [(Some("1"), true), (Some("105m"), false), (None, false)] {
         let objects = annotated(annotated(objects(UNEVEN), SWITCH, None), CAPACITY, capacity);

@@ -65,10 +65,11 @@ pub(super) fn dead_pods(run: &DryRun<'_>, after: &ServiceFigures) -> usize {
 }
 
 /// The planner treats no pod as dead if all are, but that is the worst case for the Service.
+/// Unknown nodes do not count here, because files can lack them.
 pub(super) fn has_lost_all_pods(run: &DryRun<'_>) -> bool {
     let endpoints = run.before.iter().flat_map(|slice| &slice.endpoints);
     let mut ready = endpoints.filter(|it| it.is_ready());
-    ready.all(|it| is_on_lost_node(run, it))
+    ready.all(|it| it.fails_probes() || is_on_lost_node(run, it))
 }
 
 pub(super) fn is_on_lost_node(run: &DryRun<'_>, endpoint: &EndpointRecord) -> bool {

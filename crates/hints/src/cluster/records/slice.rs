@@ -229,7 +229,8 @@ impl EndpointRecord {
         self.readiness != Readiness::Unready
     }
 
-    pub(crate) fn fails_probes(&self) -> bool {
+    /// Whether it is ready only because its Service has `publishNotReadyAddresses`.
+    pub fn fails_probes(&self) -> bool {
         self.readiness == Readiness::FailsProbes
     }
 
