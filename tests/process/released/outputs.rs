@@ -11,7 +11,7 @@ use crate::program::zonewise;
 use crate::wait::blocking::until;
 
 /// They run in a folder with the inputs of the release.
-const CALLS: [&str; 37] = [
+const CALLS: [&str; 39] = [
     "explain -A -f cluster.yaml -o json",
     "explain -A -f cluster.yaml -o slices",
     "explain -A -f cluster.yaml --fail-on strip",
@@ -49,6 +49,8 @@ const CALLS: [&str; 37] = [
     "recommend -f demo.yaml shop/no-such-service",
     "recommend -f demo.yaml --fail-on actions",
     "explain -A -f demo.yaml -o json",
+    "recommend -f demo.yaml -o wide",
+    "recommend -f demo.yaml --own-settings -o kubectl",
 ];
 
 /// A call or a route that is gone has lost its exit code or its status, so it needs an upgrade
@@ -102,7 +104,7 @@ fn the_annotations_of_the_actions_keep_their_names() {
     assert_eq!(report["services"][2]["change"]["annotations"], of_quiet);
 }
 
-const ROUTES: [&str; 20] = [
+const ROUTES: [&str; 22] = [
     "webhook POST /mutate",
     "webhook POST /validate",
     "webhook GET /healthz",
@@ -123,6 +125,8 @@ const ROUTES: [&str; 20] = [
     "status GET /api/v1/services?unprotected=true",
     "status GET /api/v1/services?borrowing=true",
     "status GET /api/v1/services?lentPods=true",
+    "status GET /api/v1/services?category=Skipped",
+    "status GET /api/v1/savings",
 ];
 
 #[test]
