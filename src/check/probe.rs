@@ -167,7 +167,8 @@ impl ProbeOutcome {
                 )
                 .in_outage(Outage::Symptom("writes bypass zonewise"))
             }
-            // Admission plugins also reject with 403. Only the API server's text shows that the cause is RBAC.
+            // Admission plugins also reject with 403. Only the API server's text shows that the
+            // cause is RBAC.
             Self::Refused(ApiError::Forbidden(why)) if why.contains("cannot create resource") => {
                 warning(
                     format!(

@@ -172,7 +172,8 @@ impl Tracker {
         let shares = self.busy.observe(&service, &self.pods, window);
 
         let pod_loads = self.pod_loads(&service);
-        let reading = Reading::new(&service, window, &pod_loads, false, &self.busy, &self.pods);
+        let is_new = false;
+        let reading = Reading::new(&service, window, &pod_loads, is_new, &self.busy, &self.pods);
         self.meter.observe(reading, &shares);
         let update = match service.config_hash_for_relief() {
             Some(_) => self.relief.observe(&mut self.learner, reading)?,

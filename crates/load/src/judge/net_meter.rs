@@ -91,9 +91,10 @@ impl NamespaceLoad<'_> {
         let service = self.service(name, now);
         let pods = PodHistory::default();
         let mut busy = BusyWatch::default();
-        let shares = busy.observe(&service, &pods, 0);
+        let (window, is_new) = (0, true);
+        let shares = busy.observe(&service, &pods, window);
         let pod_loads = service.pod_loads(since, &pods);
-        let input = Reading::new(&service, 0, &pod_loads, true, &busy, &pods);
+        let input = Reading::new(&service, window, &pod_loads, is_new, &busy, &pods);
         let mut meter = NetMeter::default();
         meter.observe(input, &shares);
         meter.reading

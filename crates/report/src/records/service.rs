@@ -132,7 +132,8 @@ pub(crate) struct ServiceAnalysis<'a> {
 }
 
 impl Survey<'_> {
-    /// Combines the dry run with what the source objects, the bytes and the load show about the Service.
+    /// Combines the dry run with what the source objects, the bytes and the load show about the
+    /// Service.
     pub(crate) fn analyze<'r>(&self, run: &'r DryRun<'r>, depth: Depth) -> ServiceAnalysis<'r> {
         let now = ServiceFigures::now(run);
         let after = ServiceFigures::after(run);

@@ -25,7 +25,8 @@ impl<'a> Gaps<'a> {
         self.selecting.is_some_and(|all| all.contains(service))
     }
 
-    /// Leaves the slices as they are, if the Service is planned and the plan needs what is missing.
+    /// Notes what the files lack. Leaves the slices as they are, if the Service is planned and the
+    /// plan needs what is missing.
     pub fn withdraw_decision(&self, run: &mut DryRun<'_>) {
         run.has_skipped_object = self.has_skipped_object(run);
         run.missing = self.find(run);
@@ -50,7 +51,7 @@ impl<'a> Gaps<'a> {
         let expects_slices = self.no_slices || self.needs_slices(run.service);
         if self.no_nodes {
             Some(Problem::NoNodes)
-        } else if run.has_skipped_object {
+        } else if self.has_skipped_object(run) {
             Some(Problem::OtherVersion)
         } else if run.overall.params.is_none() && self.has(run.service, Problem::Malformed) {
             // With an opt-in, the decision itself stops at a malformed slice.

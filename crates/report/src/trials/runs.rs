@@ -22,7 +22,8 @@ impl Survey<'_> {
         runs.iter().map(build).collect()
     }
 
-    /// An empty `service` selects the slices without a Service. A Service without slices counts as IPv4.
+    /// An empty `service` selects the slices without a Service. A Service without slices counts as
+    /// IPv4.
     pub(crate) fn dry_runs<'r>(
         &'r self,
         snapshot: &'r Snapshot<'r>,

@@ -114,7 +114,7 @@ impl OutcomeCollector {
         let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));
         gauges(encoder, name, help, "state", counts)?;
         encode_borrowers(encoder, index)?;
-        savings::encode(encoder, index, leadership.is_some())
+        savings::encode(encoder, index, self.state.controller.is_leader())
     }
 }
 

@@ -90,9 +90,9 @@ pub(super) struct Basis {
     pub stored_rewrites: u32,
     /// `None` unless the user asks what the safety net would do.
     pub preview: Option<NetPreview>,
-    /// How full the pods of the covered Services are, if the output or a condition needs that.
+    /// How full the pods of the covered Services are.
     pub nets: NetReports,
-    /// The Services whose load is only uneven, on the same terms.
+    /// The Services whose load is only uneven.
     pub uneven: BTreeSet<String>,
 }
 

@@ -30,6 +30,15 @@ struct Traffic {
     idle_zone: Option<usize>,
 }
 
+/// What an update does to the hints.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Effect {
+    SameHints,
+    MoreInZone,
+    /// Other hints, which keep no more traffic in its zone.
+    Lends,
+}
+
 /// The update to a higher need, or to shares under which a zone needs more.
 pub(super) fn raise(
     shared: &Shared,
@@ -100,7 +109,7 @@ pub(super) fn raise(
     if !traffic.has_grown(service, traffic.pods.min(harmless)) {
         return None;
     }
-    let update = traffic.store(service, wanted.min(harmless))?;
+    let (update, _) = traffic.store(service, wanted.min(harmless))?;
     if risks_help(&comparison, &update, reading) {
         return None;
     }
@@ -146,21 +155,21 @@ pub(super) fn lower(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpda
     if !is_due && service.keeps_to_own_zones() {
         return None;
     }
-    let mut update = traffic.store(service, pods)?;
+    let (mut update, mut effect) = traffic.store(service, pods)?;
     // As when the need rises, a Service that goes on borrowing keeps its shares.
-    if is_due && update.cause == ChangeCause::Measured && service.is_helped() {
+    if is_due && effect == Effect::SameHints && service.is_helped() {
         let as_stored = Traffic {
             shares: service.present.clone(),
             ..traffic
         };
-        update = as_stored.store(service, pods)?;
+        (update, effect) = as_stored.store(service, pods)?;
     }
     let comparison = Comparison::new(service, &traffic.shares);
-    match update.cause {
-        ChangeCause::SpareCpu if !makes_pods_nearly_busy(&comparison, &update, reading) => {
+    match effect {
+        Effect::MoreInZone if !makes_pods_nearly_busy(&comparison, &update, reading) => {
             Some(update)
         }
-        ChangeCause::Measured if is_due => Some(update),
+        Effect::SameHints if is_due => Some(update),
         _ => None,
     }
 }
@@ -221,8 +230,8 @@ impl Traffic {
         if measured.hot_zones.is_empty() {
             return None;
         }
-        let mut update = self.store(service, pods)?;
-        if update.cause == ChangeCause::Measured {
+        let (mut update, effect) = self.store(service, pods)?;
+        if effect == Effect::SameHints {
             return None;
         }
         // The estimate is slow, so it can blame another zone than the sample does.
@@ -240,16 +249,15 @@ impl Traffic {
     }
 
     /// The update to these shares and a need of so many `pods`. `None` if it would send more
-    /// traffic to the idle zone. Its cause is `Measured` if the hints stay, `SpareCpu` if they keep
-    /// more traffic in its zone, and else `NoSpareCpu`.
-    fn store(&self, service: &CachedService<'_>, pods: f64) -> Option<WeightsUpdate> {
+    /// traffic to the idle zone.
+    fn store(&self, service: &CachedService<'_>, pods: f64) -> Option<(WeightsUpdate, Effect)> {
         let comparison = Comparison::new(service, &self.shares).with_need(Some(Need::of(pods)));
         let mut update = comparison
             .change_to(Some(&self.shares), ChangeCause::Measured)
             .ok()??;
         let planned = comparison.predict(update.stored.clone());
         if comparison.has_same_hints(&planned) {
-            return Some(update);
+            return Some((update, Effect::SameHints));
         }
         if self
             .idle_zone
@@ -259,10 +267,10 @@ impl Traffic {
         }
         if planned.quality()?.in_zone > comparison.now()?.in_zone {
             update.cause = ChangeCause::SpareCpu;
-            return Some(update);
+            return Some((update, Effect::MoreInZone));
         }
         update.cause = ChangeCause::NoSpareCpu;
-        Some(update)
+        Some((update, Effect::Lends))
     }
 }
 

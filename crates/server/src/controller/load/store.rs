@@ -26,7 +26,7 @@ pub(crate) struct LoadStore {
     loads: Mutex<Loads>,
     /// The newest reading of each Service, which can be newer than its last window.
     pub cpu: Utilizations,
-    /// Wakes the status indexer.
+    /// Wakes the status indexer. Changes of scopes, failing slices and bytes use it too.
     pub changed: Notify,
 }
 
