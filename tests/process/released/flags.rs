@@ -124,7 +124,7 @@ fn facts_of(head: &str, lines: &[&str]) -> Vec<String> {
         values.push(match placeholder.split('>').next().unwrap() {
             "ADDRESS" => "127.0.0.1:0",
             "DURATION" => "2m",
-            "FRACTION" => "0.5",
+            "FRACTION" | "DECIMAL" => "0.5",
             "MATCHERS" => r#"a="b""#,
             "NAMESPACE/NAME" => "shop/web",
             "PERCENT" => "80%",

@@ -82,7 +82,7 @@ fn released_calls_keep_their_exit_code_and_json_keys() {
 
 /// The recorded calls leave out these keys, because the input decides which of them appear.
 #[test]
-fn the_annotations_of_the_actions_keep_their_names() {
+fn the_changes_of_the_actions_keep_their_names() {
     let loaded = |key| Workload::new(key, [2; 3], 450);
     let kafka = json!({"spec": {"ports": [{"name": "kafka", "port": 9092}]}});
     let guess = Workload::new("shop/guess", [2; 3], 100).merged(&kafka);
@@ -102,6 +102,7 @@ fn the_annotations_of_the_actions_keep_their_names() {
     assert_eq!(report["services"][0]["change"]["annotations"], of_loaded);
     assert_eq!(report["services"][1]["change"]["annotations"], of_loaded);
     assert_eq!(report["services"][2]["change"]["annotations"], of_quiet);
+    assert!(report["services"][2]["change"]["trafficDistribution"].is_string());
 }
 
 const ROUTES: [&str; 22] = [

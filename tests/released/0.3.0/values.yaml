@@ -8,10 +8,10 @@ mode: Active
 validation:
   mode: warn
 safetyNet:
-  enabled: false
+  enabled: auto
 trafficDistribution: None
 defaultMode: None
-overloadThreshold: 0.2
+overloadThreshold: ""
 regionLabel: topology.kubernetes.io/region
 regionOverload: 0
 nodeGrace: 60s
