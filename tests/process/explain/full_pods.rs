@@ -49,8 +49,9 @@ fn a_full_pod_in_an_isolated_zone_is_an_overload() {
 fn pods_that_fail_their_probes_are_a_problem_even_if_all_do() {
     for failing in [1, 2] {
         let mut objects = objects(&[("a", 0), ("b", 0)]);
-        for pod in 0..failing {
-            objects[1]["endpoints"][pod]["conditions"] = json!({"ready": true, "serving": false});
+        let endpoints = objects[1]["endpoints"].as_array_mut().unwrap();
+        for endpoint in &mut endpoints[..failing] {
+            endpoint["conditions"] = json!({"ready": true, "serving": false});
         }
         let (_, text) = run(&objects, "explain web");
         assert!(text.contains(&format!("to {failing} dead pod")), "{text}");
