@@ -59,6 +59,11 @@ impl Savings {
         let services =
             rows.chunk_by(|(a, _), (b, _)| a.namespace == b.namespace && a.name == b.name);
         let credits = services.map(|rows| Credit::of(rows.iter().map(|(row, _)| *row), rows[0].1));
+        Self::sum(credits)
+    }
+
+    /// Takes one credit for each Service.
+    pub fn sum(credits: impl Iterator<Item = Credit>) -> Self {
         let dollars = credits.filter_map(|it| it.monthly_dollars);
         Self {
             monthly_saved_by_zonewise: dollars.reduce(|sum, next| sum + next),

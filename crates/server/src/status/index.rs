@@ -60,11 +60,7 @@ impl ServiceIndex {
 
     /// The sum of all credits. It is not stored, because an index can outlast a term.
     pub(super) fn savings(&self, is_leader: bool) -> Savings {
-        let credits = self.services.iter().map(|it| it.credit(is_leader));
-        let dollars = credits.filter_map(|it| it.monthly_dollars);
-        Savings {
-            monthly_saved_by_zonewise: dollars.reduce(|sum, next| sum + next),
-        }
+        Savings::sum(self.services.iter().map(|it| it.credit(is_leader)))
     }
 
     pub(super) fn is_synced(&self) -> bool {
