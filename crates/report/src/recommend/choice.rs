@@ -529,6 +529,9 @@ impl Subject<'_> {
         } else if self.row.reason_name() == Some(ReasonName::InvalidAnnotation) {
             let message = "zonewise plans no hints until an annotation is corrected.";
             ActionVerdict::none(INVALID_ANNOTATION, self.with_why(message))
+        } else if self.row.category == Category::Kept {
+            let message = self.with_why("Its hints stay as they are.");
+            ActionVerdict::none("no decision is possible", message)
         } else {
             ActionVerdict::none("no hints are safe", self.with_why("It gets no hints."))
         }
