@@ -23,7 +23,7 @@ install_and_run() {
     --config 'profile.dev.debug=false' --config 'profile.dev.incremental=false' 2>&1 | tee "$1.log"
   # cargo assumes that the files of a git checkout never change, so the next run would install this run's build.
   # The checkout would also reuse the result of this build script, which knows no commit.
-  find "$target"/debug/{.fingerprint,build}/zonewise* -type f -newer "$1.began" -delete
+  find "$target"/debug/build/zonewise* -type f -newer "$1.began" -delete
   grep -q 'Compiling.* zonewise-hints' "$1.log" || { echo "cargo reused an earlier build; remove $target/debug" >&2; exit 1; }
   [[ $(ls "$1/bin") = zonewise ]] || { echo "$1/bin has more than zonewise" >&2; exit 1; }
   "$1/bin/zonewise" demo --once >"$1/demo.log"
