@@ -116,6 +116,49 @@ fn the_gain_of_a_step_is_unanswered_until_kept_connections_follow_it() {
     assert_eq!((world.spread(), unanswered(&world)), (0, 0));
 }
 
+/// Some steps move traffic between the zones, but hardly change any pod's load.
+#[test]
+fn a_step_that_no_load_can_show_is_unanswered_until_new_pods_end_the_connections() {
+    for pods in ["a b c", "a a b c", SIX, NINE] {
+        for demand in [&[0.1; 3], HALF_EVEN, &[0.5, 0.3, 0.3], HALF_IN_A] {
+            let mut world = waiting(pods, demand);
+            world.play(20, demand);
+            for rollout in 0..8 {
+                world.rename_pods(rollout);
+                restart_clients(&mut world);
+                world.play(120, demand);
+                let reached = world.open_share(|pod, zone| pod.zone == zone);
+                let reported = world.in_zone() - f64::from(unanswered(&world)) / 100.0;
+                // The loop computes the gain from its estimate of the demand, and not from the true one.
+                assert!(
+                    is_in_test(&world) || reported < reached + 0.1,
+                    "{pods}, {demand:?}, rollout {rollout}: {reported} for {reached}"
+                );
+            }
+            assert_eq!(unanswered(&world), 0, "{pods}, {demand:?}");
+        }
+    }
+}
+
+#[test]
+fn a_step_that_no_load_can_show_counts_once_most_pods_have_new_addresses() {
+    let mut world = waiting("a b c", HALF_EVEN);
+    world.play(20, HALF_EVEN);
+    for _ in 0..2 {
+        restart_clients(&mut world);
+        world.play(120, HALF_EVEN);
+    }
+    assert_eq!((world.spread(), unanswered(&world)), (0, 50));
+
+    for (pod, expected) in [(0, 50), (1, 0)] {
+        world.pods[pod].number += 100;
+        world.pods[pod].connections.clear();
+        world.write_endpoints();
+        world.play(2, HALF_EVEN);
+        assert_eq!(unanswered(&world), expected);
+    }
+}
+
 #[test]
 fn a_step_is_unanswered_once_a_load_that_followed_at_once_stops_following() {
     let mut world = starting(SIX);

@@ -82,6 +82,9 @@ pub(crate) struct EffectWatch {
     phase: Phase,
     /// Whether the load may not have followed the last test at once, as with kept connections.
     pub follows_late: bool,
+    /// Whether a step has long had no effect, and the load has followed none quickly since.
+    /// Unlike `follows_late`, noise rarely causes this.
+    has_stalled: bool,
     /// The load before the first weights.
     pub before_weights: Option<Box<Step>>,
 }
@@ -123,7 +126,7 @@ impl EffectWatch {
             return None;
         };
         let percent = wait.percent();
-        let is_long = wait.windows >= usize::from(LONG_WAIT_WINDOWS);
+        let is_long = wait.is_long();
         // Noise can hide an effect for a long time.
         if is_long && wait.is_noisy && (percent > 0 || wait.windows < LONGEST_PROOF) {
             return Some(SpreadWait::Noisy(percent));
@@ -147,12 +150,22 @@ impl EffectWatch {
         matches!(self.phase, Phase::Test(_)) && self.wait() == Some(SpreadWait::NoEffect)
     }
 
+    /// Whether the load will probably be slow to follow the next step.
+    pub fn expects_delay(&self) -> bool {
+        self.follows_late || self.has_stalled
+    }
+
     /// Whether the load is slow to follow a step after the test.
     pub fn is_late(&self) -> bool {
         let Phase::LaterStep(wait, _) = &self.phase else {
             return false;
         };
-        self.follows_late || wait.windows >= usize::from(LONG_WAIT_WINDOWS)
+        self.expects_delay() || wait.is_long()
+    }
+
+    /// Whether the load can't show the last step, which kept connections have probably not followed.
+    pub fn is_doubtful(&self) -> bool {
+        self.has_stalled && matches!(self.phase, Phase::Unproven(_))
     }
 
     /// Whether the next stored value will count as a step.
@@ -270,8 +283,10 @@ impl EffectWatch {
 
         let has_evidence = wait.sum > 0.0;
         if wait.percent() == 100 {
+            self.has_stalled &= wait.is_long();
             self.phase = Phase::Settled;
         }
+        self.has_stalled |= self.wait() == Some(SpreadWait::NoEffect);
         has_evidence
     }
 }
@@ -321,6 +336,10 @@ fn have_clients_moved(step: &Step, pod_loads: &PodLoads<'_>) -> bool {
 }
 
 impl Wait {
+    fn is_long(&self) -> bool {
+        self.windows >= usize::from(LONG_WAIT_WINDOWS)
+    }
+
     /// How much of the evidence the samples have given.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     fn percent(&self) -> u8 {

@@ -3,16 +3,33 @@
 //! Example: the clients keep their connections, and a step plans 65 % in zone instead of 50 %. The
 //! slices get `unanswered=15`, and reports show 50 % until the clients have reconnected.
 //!
+//! Some steps hardly change any pod's load. If the clients are known to keep their connections,
+//! such a step counts once most pods have been replaced.
+//!
 //! Only this leader knows the load before the step, so a new leader removes the item.
+
+use std::collections::BTreeSet;
+
+use zonewise_hints::cluster::parse::pod_id::PodId;
+use zonewise_hints::cluster::records::slice::Address;
 
 use crate::judge::response::effect::EffectWatch;
 use crate::learning::change::{Comparison, WeightsUpdate, renewed, same_weights};
 use crate::sample::namespace::CachedService;
 use crate::state::cause::ChangeCause;
 
-/// The gain of the last step, in percentage points of the traffic.
+/// A StatefulSet's new pods have the old names, but other addresses.
+type Endpoint = (Option<PodId>, Address);
+
 #[derive(Debug, Default)]
-pub(super) struct UnansweredGain(u8);
+pub(super) struct UnansweredGain {
+    /// The share in zone before the first step that is unanswered.
+    answered_share: f64,
+    /// What the steps since then have added, in percentage points of the traffic.
+    points: u8,
+    /// The endpoints at the last step, for as long as they matter.
+    endpoints: BTreeSet<Endpoint>,
+}
 
 impl UnansweredGain {
     /// Adds the gain to the window's `update`. Without one, it writes only if the gain has changed.
@@ -24,12 +41,22 @@ impl UnansweredGain {
         service: &CachedService<'_>,
         demand: &[f64],
     ) -> Option<WeightsUpdate> {
-        let mut is_unanswered = effect.is_late();
+        let has_old_connections = effect.is_doubtful() && self.do_most_endpoints_remain(service);
+        if !has_old_connections && effect.wait().is_none() {
+            self.endpoints.clear();
+        }
+        let mut is_unanswered = effect.is_late() || has_old_connections;
         if let Some(step) = &update
             && effect.has_proposed_step()
         {
-            self.0 = points(Comparison::new(service, demand).gain_of(step));
-            is_unanswered = effect.follows_late;
+            let comparison = Comparison::new(service, demand);
+            let present_share = comparison.now().map_or(0.0, |it| it.in_zone);
+            if !is_unanswered {
+                self.answered_share = present_share;
+            }
+            self.points = points(present_share + comparison.gain_of(step) - self.answered_share);
+            self.endpoints = endpoints(service);
+            is_unanswered = effect.expects_delay();
         }
         // A wider spread ends the wait.
         let spread = service.tuning().spread;
@@ -39,7 +66,7 @@ impl UnansweredGain {
         {
             is_unanswered = false;
         }
-        let unanswered = if is_unanswered { self.0 } else { 0 };
+        let unanswered = if is_unanswered { self.points } else { 0 };
 
         if let Some(mut update) = update {
             update.stored = update.stored.with_unanswered(unanswered);
@@ -54,6 +81,18 @@ impl UnansweredGain {
             ..same_weights(service, stored, ChangeCause::Answer)
         })
     }
+
+    fn do_most_endpoints_remain(&self, service: &CachedService<'_>) -> bool {
+        2 * self.endpoints.intersection(&endpoints(service)).count() > self.endpoints.len()
+    }
+}
+
+/// An unready pod keeps its connections, so it counts too.
+fn endpoints(service: &CachedService<'_>) -> BTreeSet<Endpoint> {
+    let state = service.snapshot.service().into_iter();
+    let slices = state.flat_map(|it| it.slices.iter());
+    let records = slices.flat_map(|it| &it.endpoints);
+    records.map(|it| (it.pod, it.address)).collect()
 }
 
 /// A loss counts as no gain.
