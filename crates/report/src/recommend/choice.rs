@@ -657,7 +657,8 @@ impl Subject<'_> {
         }
         if self.snapshot.unanswered() > 0 {
             let message = "The load has yet to follow its last step, probably because clients keep \
-                           their connections. Limit the age of connections.";
+                           their connections. Limit the age of connections. If they have a limit \
+                           already, restart the Service's pods.";
             return ActionVerdict::none(NOT_SHOWN, message);
         }
         if self.has_idle_peers {

@@ -129,7 +129,7 @@ fn a_step_that_no_load_can_show_is_unanswered_until_new_pods_end_the_connections
                 world.play(120, demand);
                 let reached = world.open_share(|pod, zone| pod.zone == zone);
                 let reported = world.in_zone() - f64::from(unanswered(&world)) / 100.0;
-                // The loop computes the gain from its estimate of the demand, and not from the true one.
+                // The loop computes the gain from its estimate of the demand, which can be off.
                 assert!(
                     is_in_test(&world) || reported < reached + 0.1,
                     "{pods}, {demand:?}, rollout {rollout}: {reported} for {reached}"

@@ -163,7 +163,7 @@ impl EffectWatch {
         self.expects_delay() || wait.is_long()
     }
 
-    /// Whether the load can't show the last step, which kept connections have probably not followed.
+    /// Whether the load can't show the last step, and the clients probably keep their connections.
     pub fn is_doubtful(&self) -> bool {
         self.has_stalled && matches!(self.phase, Phase::Unproven(_))
     }
@@ -234,6 +234,7 @@ impl EffectWatch {
             return;
         };
         self.follows_late &= spread < EVEN;
+        self.has_stalled &= spread < EVEN;
         let step = self.proposed.take_if(|_| stored != service.stored);
         self.phase = match step.filter(|_| spread <= last_spread) {
             Some(_) if is_test => Phase::Test(wait(ENOUGH_FOR_TEST)),

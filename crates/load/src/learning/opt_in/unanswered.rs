@@ -4,7 +4,7 @@
 //! slices get `unanswered=15`, and reports show 50 % until the clients have reconnected.
 //!
 //! Some steps hardly change any pod's load. If the clients are known to keep their connections,
-//! such a step counts once most pods have been replaced.
+//! such a step counts once half of the pods have gone.
 //!
 //! Only this leader knows the load before the step, so a new leader removes the item.
 
@@ -50,11 +50,12 @@ impl UnansweredGain {
             && effect.has_proposed_step()
         {
             let comparison = Comparison::new(service, demand);
-            let present_share = comparison.now().map_or(0.0, |it| it.in_zone);
-            if !is_unanswered {
-                self.answered_share = present_share;
+            if let Some(now) = comparison.now() {
+                if !is_unanswered {
+                    self.answered_share = now.in_zone;
+                }
+                self.points = points(now.in_zone + comparison.gain_of(step) - self.answered_share);
             }
-            self.points = points(present_share + comparison.gain_of(step) - self.answered_share);
             self.endpoints = endpoints(service);
             is_unanswered = effect.expects_delay();
         }
