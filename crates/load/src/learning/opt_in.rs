@@ -68,7 +68,7 @@ impl OptInMemory {
             means: PodMeans::default(),
             weakness: WeaknessWatch::default(),
             effect: EffectWatch::default(),
-            unanswered: UnansweredGain::default(),
+            unanswered: UnansweredGain::new(service),
             idle: IdleWatch::new(service, window),
             idle_peers: IdlePeerWatch::default(),
             unused: UnusedPods::default(),

@@ -178,24 +178,43 @@ fn a_step_is_unanswered_once_a_load_that_followed_at_once_stops_following() {
 }
 
 #[test]
-fn help_and_a_new_leader_remove_an_unanswered_gain() {
-    for is_help in [true, false] {
+fn help_removes_an_unanswered_gain() {
+    for has_new_leader in [false, true] {
         let mut world = waiting(SIX, HALF_IN_A);
         world.set_default_threshold();
         world.play(20, HALF_IN_A);
         restart_clients(&mut world);
         world.play(90, HALF_IN_A);
-        assert!(unanswered(&world) > 0);
-        if is_help {
-            restart_clients(&mut world);
-            world.play(1, &[0.1, 0.1, 3.5]);
-            assert_eq!(world.spread(), 100);
-        } else {
+        if has_new_leader {
             world.change_leader();
             world.play(2, HALF_IN_A);
         }
-        assert_eq!(unanswered(&world), 0);
+        assert!(unanswered(&world) > 0);
+
+        restart_clients(&mut world);
+        for _ in 0..3 {
+            world.play(1, &[0.1, 0.1, 3.5]);
+            assert_eq!((world.spread(), unanswered(&world)), (100, 0));
+        }
     }
+}
+
+#[test]
+fn a_new_leader_keeps_an_unanswered_gain_until_the_pods_have_gone() {
+    let mut world = waiting(SIX, HALF_EVEN);
+    world.play(20, HALF_EVEN);
+    restart_clients(&mut world);
+    world.play(120, HALF_EVEN);
+    assert_eq!((world.spread(), unanswered(&world)), (0, 60));
+
+    world.change_leader();
+    world.play(3, HALF_EVEN);
+    assert_eq!(unanswered(&world), 60);
+
+    world.rename_pods(1);
+    restart_clients(&mut world);
+    world.play(2, HALF_EVEN);
+    assert_eq!(unanswered(&world), 0);
 }
 
 #[test]

@@ -4,9 +4,8 @@
 //! slices get `unanswered=15`, and reports show 50 % until the clients have reconnected.
 //!
 //! Some steps hardly change any pod's load. If the clients are known to keep their connections,
-//! such a step counts once half of the pods have gone.
-//!
-//! Only this leader knows the load before the step, so a new leader removes the item.
+//! such a step counts once half of the pods have gone. So does the step of an earlier leader, which
+//! alone knew the load before it.
 
 use std::collections::BTreeSet;
 
@@ -29,9 +28,24 @@ pub(super) struct UnansweredGain {
     points: u8,
     /// The endpoints at the last step, for as long as they matter.
     endpoints: BTreeSet<Endpoint>,
+    /// Whether the slices have had the gain ever since this leader first saw them.
+    is_inherited: bool,
 }
 
 impl UnansweredGain {
+    pub(super) fn new(service: &CachedService<'_>) -> Self {
+        let points = service.snapshot.unanswered();
+        if points == 0 {
+            return Self::default();
+        }
+        Self {
+            points,
+            endpoints: endpoints(service),
+            is_inherited: true,
+            ..Self::default()
+        }
+    }
+
     /// Adds the gain to the window's `update`. Without one, it writes only if the gain has changed.
     /// `demand` has each zone's share.
     pub(super) fn store(
@@ -41,7 +55,9 @@ impl UnansweredGain {
         service: &CachedService<'_>,
         demand: &[f64],
     ) -> Option<WeightsUpdate> {
-        let has_old_connections = effect.is_doubtful() && self.do_most_endpoints_remain(service);
+        self.is_inherited &= service.snapshot.unanswered() > 0;
+        let is_doubtful = self.is_inherited || effect.is_doubtful();
+        let has_old_connections = is_doubtful && self.do_most_endpoints_remain(service);
         if !has_old_connections && effect.wait().is_none() {
             self.endpoints.clear();
         }
@@ -84,6 +100,9 @@ impl UnansweredGain {
     }
 
     fn do_most_endpoints_remain(&self, service: &CachedService<'_>) -> bool {
+        if self.endpoints.is_empty() {
+            return false;
+        }
         2 * self.endpoints.intersection(&endpoints(service)).count() > self.endpoints.len()
     }
 }
