@@ -169,10 +169,15 @@ impl OptInMemory {
             need::shrink(shared, &self.spare, reading, demand)
         };
         // Full pods understate the need, so a spread ends it, and the configured threshold applies.
-        let update = shared.react(reading, estimate, None, shrink)?;
-        if update.cause.is_help() || update.stored.tuning().spread > reading.service.tuning().spread
-        {
+        let mut update = shared.react(reading, estimate, None, shrink)?;
+        let widens = update.stored.tuning().spread > reading.service.tuning().spread;
+        if update.cause.is_help() || widens {
             self.is_dropping = false;
+        }
+        // A write between two windows must not make the reports count an unanswered gain.
+        if !widens {
+            let points = reading.service.snapshot.unanswered();
+            update.stored = update.stored.with_unanswered(points);
         }
         Some(update)
     }

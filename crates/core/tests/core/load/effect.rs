@@ -211,6 +211,12 @@ fn a_new_leader_keeps_an_unanswered_gain_until_the_pods_have_gone() {
     world.play(3, HALF_EVEN);
     assert_eq!(unanswered(&world), 60);
 
+    for _ in 0..8 {
+        world.glance(&[0.65; 3]);
+    }
+    let tuning = world.stored_annotation(TUNING).unwrap();
+    assert_eq!(tuning, "spread=0,need=5.37,unanswered=60");
+
     world.rename_pods(1);
     restart_clients(&mut world);
     world.play(2, HALF_EVEN);

@@ -4,8 +4,8 @@
 //! slices get `unanswered=15`, and reports show 50 % until the clients have reconnected.
 //!
 //! Some steps hardly change any pod's load. If the clients are known to keep their connections,
-//! such a step counts once half of the pods have gone. So does the step of an earlier leader, which
-//! alone knew the load before it.
+//! such a step counts once half of the pods have gone. So does a step whose earlier load is
+//! unknown, after a change of the leader, the callers or the zone weights.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +28,7 @@ pub(super) struct UnansweredGain {
     points: u8,
     /// The endpoints at the last step, for as long as they matter.
     endpoints: BTreeSet<Endpoint>,
-    /// Whether the slices have had the gain ever since this leader first saw them.
+    /// Whether the slices have had the gain ever since this memory began.
     is_inherited: bool,
 }
 
@@ -55,7 +55,8 @@ impl UnansweredGain {
         service: &CachedService<'_>,
         demand: &[f64],
     ) -> Option<WeightsUpdate> {
-        self.is_inherited &= service.snapshot.unanswered() > 0;
+        let stored_points = service.snapshot.unanswered();
+        self.is_inherited &= stored_points > 0;
         let is_doubtful = self.is_inherited || effect.is_doubtful();
         let has_old_connections = is_doubtful && self.do_most_endpoints_remain(service);
         if !has_old_connections && effect.wait().is_none() {
@@ -69,11 +70,13 @@ impl UnansweredGain {
             if let Some(now) = comparison.now() {
                 if !is_unanswered {
                     self.answered_share = now.in_zone;
+                } else if self.is_inherited {
+                    self.answered_share = now.in_zone - f64::from(stored_points) / 100.0;
                 }
                 self.points = points(now.in_zone + comparison.gain_of(step) - self.answered_share);
             }
             self.endpoints = endpoints(service);
-            is_unanswered = effect.expects_delay();
+            is_unanswered = effect.expects_delay() || (self.is_inherited && is_unanswered);
         }
         // A wider spread ends the wait.
         let spread = service.tuning().spread;
@@ -89,7 +92,7 @@ impl UnansweredGain {
             update.stored = update.stored.with_unanswered(unanswered);
             return Some(update);
         }
-        if (service.snapshot.unanswered() > 0) == (unanswered > 0) {
+        if (stored_points > 0) == (unanswered > 0) {
             return None;
         }
         let stored = renewed(service)?.with_unanswered(unanswered);
