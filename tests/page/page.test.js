@@ -562,7 +562,8 @@ test("brief states: not synced, frozen, and a replica that does not lead", async
 
 test("a Service's view begins with the verdict of explain, and shows which pods a zone borrows", async (t) => {
   const replica = await serve(t, [...nodes(), ...underNet("web", [2, 2, 1], [950, 600, 400], { lends: true })], { flags: ["--safety-net"] });
-  const { services: [{ verdict }] } = await (await fetch(`${replica.url}api/v1/services/shop/web`)).json();
+  // The replica prints its address before it has read the file.
+  const verdict = await eventually(async () => (await (await fetch(`${replica.url}api/v1/services/shop/web`)).json()).services[0].verdict);
   await open(replica, "services/shop/web");
   await shows(".opening > :first-child > p", [verdict.message]);
   await shows(".verdict code", ["kubectl annotate --overwrite --field-manager=zonewise -n shop svc/web zonewise.dev/spread=100%"]);
