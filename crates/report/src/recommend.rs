@@ -330,7 +330,9 @@ impl Choice {
             is_incidental: self.verdict.is_incidental,
             overruled: [],
             remedy,
-            is_large_and_left_out: self.in_zone().is_none() && self.left_out >= LARGE,
+            is_large_and_left_out: self.in_zone().is_none()
+                && self.left_out >= LARGE
+                && self.verdict.why_no_action != Some(WhyNoAction::NoData),
             has_upper_estimate: bytes.is_some_and(|it| it.upper.is_some()),
             namespace: namespace.into(),
             name: name.into(),

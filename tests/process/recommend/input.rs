@@ -26,6 +26,12 @@ fn a_dump_without_slices_or_nodes_allows_no_verdict() {
         let message = report["services"][2]["message"].as_str().unwrap();
         assert!(message.contains(kind), "{message}");
         assert!(!report["caveats"].to_string().contains("zone"), "{report}");
+
+        let output = folder(&objects).run("recommend -f a");
+        let words: Vec<_> = stdout(&output).split_whitespace().collect();
+        let text = words.join(" ");
+        assert!(text.contains("or other data is missing"), "{text}");
+        assert!(!text.contains("The totals leave out"), "{text}");
     }
 }
 

@@ -24,7 +24,7 @@ use zonewise_hints::trials::MIN_CHANGE;
 use super::choice::choose;
 use super::effect::Effect;
 use super::rank;
-use super::verdict::Choice;
+use super::verdict::{Choice, WhyNoAction};
 use crate::input::filter::Filter;
 use crate::input::survey::{Depth, Survey};
 use crate::lists::weights::sizes;
@@ -55,7 +55,7 @@ pub enum WhyNoAnnotation {
     RewriteLimit,
     /// The data plane would not follow the hints.
     DataPlane,
-    /// The load of the Services that it would hint is unknown.
+    /// The load of the Services that it would hint is unknown, or the input lacks objects.
     NoData,
     /// It would help no Service.
     NoGain,
@@ -311,6 +311,9 @@ fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
     let any = |test: &dyn Fn(&Choice) -> bool| choices.iter().any(|it| test(it));
     let is_helped = |it: &Choice| it.is_by_annotation() && !it.verdict.is_incidental;
     let is_placed = |it: &Choice| it.effect == Effect::Placed;
+    let lacks_input = |it: &Choice| {
+        it.verdict.why_no_action == Some(WhyNoAction::NoData) && it.row.now.in_zone_share.is_none()
+    };
     // Without samples, a safe start would never end.
     if any(&|it| is_placed(it) && it.verdict.lacks_forecast)
         && !any(&|it| is_placed(it) && is_helped(it))
@@ -322,6 +325,8 @@ fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
         Some(WhyNoAnnotation::RewriteLimit)
     } else if any(&|it| it.effect == Effect::Skipped(Skip::DataPlane)) {
         Some(WhyNoAnnotation::DataPlane)
+    } else if any(&lacks_input) {
+        Some(WhyNoAnnotation::NoData)
     } else {
         Some(WhyNoAnnotation::NoGain)
     }

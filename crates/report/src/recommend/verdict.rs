@@ -36,7 +36,7 @@ pub enum WhyNoAction {
     UnsafeSettings,
     /// Its owner would revert the action that it would get.
     OtherOwner,
-    /// The headroom of its pods is unknown.
+    /// The headroom of its pods is unknown, or the input lacks objects.
     NoData,
     /// Larger Services have used up the limit on rewrites.
     RewriteLimit,

@@ -192,7 +192,9 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     if recommendation.has_changes() || view.files().is_none() {
         caveats.extend(view.unseen_routes());
     }
-    if let Some(names) = names(|it| it.is_large_and_left_out) {
+    if recommendation.totals.in_zone.is_some()
+        && let Some(names) = names(|it| it.is_large_and_left_out)
+    {
         caveats.push(format!(
             "The totals leave out large Services that are headless or can't use hints: {names}."
         ));

@@ -44,7 +44,7 @@ fn cause(reason: WhyNoAnnotation, services: &str) -> String {
         Why::LessInZone => format!("{services} would keep less traffic in zone"),
         Why::RewriteLimit => "the limit on rewrites has no room".into(),
         Why::DataPlane => "it does not suit the data plane".into(),
-        Why::NoData => "the load of the Services is unknown".into(),
+        Why::NoData => "the Services' load or other data is missing".into(),
         Why::NoGain => "no Service would gain from it".into(),
         Why::PartialSelection => "only some Services are selected".into(),
         Why::HasSetting => "a heuristic or a topology-mode is set there already".into(),

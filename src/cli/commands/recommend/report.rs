@@ -246,7 +246,8 @@ pub(in crate::cli) fn print_totals(
     writeln!(out)?;
     let totals = &recommendation.totals;
     let Some(in_zone) = totals.in_zone else {
-        let text = "Hints apply to none of the selected Services.";
+        let text =
+            "There is no total, because the selected Services can't use hints, or lack data.";
         return render::wrapped(out, render::BOLD, text);
     };
     let changes = if recommendation.has_changes() {
