@@ -127,6 +127,22 @@ fn a_later_step_counts_only_as_far_as_the_load_has_followed() {
 }
 
 #[test]
+fn explain_names_an_unanswered_gain_and_compares_no_plan_with_the_lowered_share() {
+    for (tuning, is_unanswered) in [("spread=0", false), ("spread=0,unanswered=35", true)] {
+        let web = stored(Workload::new("shop/web", TWO_EACH, 450), tuning, 20);
+        let list = cluster(&[], std::slice::from_ref(&web)).run("explain -n shop -f a");
+        let list = stdout(&list);
+        assert_eq!(list.contains("may not follow"), is_unanswered, "{list}");
+
+        let text = explain(web);
+        assert_eq!(text.contains("up to 35 points"), is_unanswered, "{text}");
+        assert!(text.contains("no move of the clients"), "{text}");
+        let compares = text.contains("with the present settings");
+        assert_ne!(compares, is_unanswered, "{text}");
+    }
+}
+
+#[test]
 fn only_a_load_beyond_the_first_step_is_an_overload() {
     // Two pods have the most uneven first step.
     for (tuning, millicores, is_overloaded) in [

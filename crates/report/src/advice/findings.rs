@@ -22,6 +22,7 @@
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the Service is starting, the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
 //! | `NoEffect` | by one sample, a Service with traffic has been at the first step of its spread for 15 windows. The leader says that in the timeline | no advice |
+//! | `UnansweredGain` | the share in zone leaves out the gain of a later step | none |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
 //! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
 //! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | `recommend` gives Overlap, even if less stays in zone |
@@ -64,6 +65,7 @@ use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words::{busiest, share};
 use zonewise_load::is_overload;
 
+pub(crate) use self::cpu::unanswered_message;
 use super::Advice;
 use super::demand::{is_on_every_node, is_stateful, ready};
 use super::judge::{ChangeVerdict, Source};
@@ -154,6 +156,7 @@ pub(crate) fn code_of(objection: &Objection) -> Option<&'static str> {
 
 pub(crate) const FAILING_ZONE: &str = "FailingZone";
 pub(crate) const NO_EFFECT: &str = "NoEffect";
+pub(crate) const UNANSWERED_GAIN: &str = "UnansweredGain";
 pub(crate) const DATA_PLANE: &str = "DataPlane";
 pub(crate) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
 pub(crate) const LENT_POD: &str = "LentPod";
@@ -232,6 +235,7 @@ pub(super) static RULES: &[Rule] = {
         withholds: true,
         ..rule(Caveat, "DaemonSet", "one pod on each node", daemon_set)
     },
+    rule(Caveat, UNANSWERED_GAIN, NOT_SHOWN, cpu::unanswered),
     rule(Caveat, "StoredLentPod", "a pod behind a node port serves only other zones", own_zone::stored_lent_pod),
     rule(Caveat, "LendingRemedy", "a remedy would lend a pod behind a node port", own_zone::lending_remedy),
     rule(Caveat, "InvalidSpread", "zonewise.dev/spread is invalid", spread::invalid),

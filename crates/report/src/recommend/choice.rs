@@ -45,7 +45,7 @@ use super::effect::Effect;
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
 use super::verdict::{ActionVerdict, Choice, MORE_CPU, OPTED_OUT, WhyNoAction};
-use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN};
+use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, unanswered_message};
 use crate::advice::output::DoubtReport;
 use crate::cost::Credit;
 use crate::input::recommended::Action;
@@ -652,14 +652,11 @@ impl Subject<'_> {
 
     fn under_overlap(&self) -> ActionVerdict {
         // The wait has no end, so the totals expect no further gain.
+        if let Some(message) = unanswered_message(self.snapshot) {
+            return ActionVerdict::none(NOT_SHOWN, message);
+        }
         if self.row.caveat(NO_EFFECT).is_some() {
             return ActionVerdict::none(NOT_SHOWN, no_effect_message());
-        }
-        if self.snapshot.unanswered() > 0 {
-            let message = "The load has yet to follow its last step, probably because clients keep \
-                           their connections. Limit the age of connections. If they have a limit \
-                           already, restart the Service's pods.";
-            return ActionVerdict::none(NOT_SHOWN, message);
         }
         if self.has_idle_peers {
             let message = format!("Its spread stays, because {}.", SpreadWait::IdlePeer);

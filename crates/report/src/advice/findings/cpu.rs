@@ -8,6 +8,7 @@ use zonewise_hints::cluster::metadata::annotations::{
 };
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
+use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::headroom::Headroom;
 use zonewise_hints::decide::policy::{OptInSource, configured_threshold};
 use zonewise_hints::planner::counts::ratio;
@@ -70,6 +71,24 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
         return None;
     }
     Some(no_effect_message())
+}
+
+pub(super) fn unanswered(advice: &Advice<'_>) -> Option<String> {
+    advice.run.overall.params.as_ref()?;
+    unanswered_message(&advice.run.snapshot)
+}
+
+/// `None` if the reports count all of the last step.
+pub(crate) fn unanswered_message(snapshot: &Snapshot<'_>) -> Option<String> {
+    let points = snapshot.unanswered();
+    if points == 0 {
+        return None;
+    }
+    Some(format!(
+        "The load has yet to show the last step, so up to {points} points of the planned traffic in \
+         zone do not count. Clients probably keep their connections. Limit the age of connections. \
+         The points count once the load follows, or after the Service's next rollout."
+    ))
 }
 
 /// How the load loop goes on from its spread, as far as one sample shows that.
