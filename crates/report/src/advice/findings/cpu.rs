@@ -75,7 +75,7 @@ pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
 
 pub(super) fn unanswered(advice: &Advice<'_>) -> Option<String> {
     advice.run.overall.params.as_ref()?;
-    unanswered_message(&advice.run.snapshot)
+    unanswered_message(advice.run.snapshot)
 }
 
 /// `None` if the reports count all of the last step.
