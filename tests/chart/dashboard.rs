@@ -66,32 +66,6 @@ fn prometheus_understands_its_queries() {
 }
 
 #[test]
-#[ignore = "needs promtool: make ci"]
-fn the_saving_is_the_leaders_because_followers_know_no_routes() {
-    let queries = queries(&dashboard());
-    let metric = "zonewise_monthly_saved_dollars";
-    let query = queries.iter().find(|it| it.contains(metric)).unwrap();
-    let query = query.replace("$installation", "a").replace("$job", "b");
-    let series = |name: &str, instance: &str, value: u8| {
-        let series = format!(r#"{name}{{namespace="a",job="b",instance="{instance}"}}"#);
-        json!({"series": series, "values": value.to_string()})
-    };
-    let tests = json!({"tests": [{
-        "interval": "1m",
-        "input_series": [
-            series("zonewise_leader", "leader", 1),
-            series("zonewise_leader", "follower", 0),
-            series(metric, "leader", 3),
-            series(metric, "follower", 70),
-        ],
-        "promql_expr_test": [{"expr": query, "exp_samples": [{"labels": "{}", "value": 3}]}],
-    }]});
-    let folder = TempDir::new().unwrap();
-    promtool(&["test", "rules", "rules.json"], &folder, &tests)
-        .unwrap_or_else(|output| panic!("{output}"));
-}
-
-#[test]
 fn every_query_about_single_services_follows_the_variables() {
     let filter = r#"service_namespace=~"$namespace",service_name=~"$service""#;
     let mut queries = queries(&dashboard());

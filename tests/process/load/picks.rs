@@ -211,6 +211,36 @@ async fn a_leader_exports_no_saving_before_it_has_read_the_routes() {
 }
 
 #[tokio::test]
+async fn a_follower_claims_no_saving_because_it_reads_no_routes() {
+    let pods = (0..12).flat_map(|pod| cadvisor("shop", &format!("web-{pod}"), 1e6));
+    let Some(bytes) = Prometheus::with(&pods.collect::<Vec<_>>()).start() else {
+        return;
+    };
+    let api = cluster();
+    add(&api, "shop/web", "PreferZone", "capacity");
+    api.set_metrics(usage);
+    let taken = json!({"holderIdentity": "another", "leaseDurationSeconds": 600});
+    api.lease.write(&taken);
+    let serve = start(&api, &[("--prometheus-url", bytes.url())]).await;
+    let metric = |name: &str| serve.metrics().values(name, &[]).first().copied();
+    let has_bytes = || metric("zonewise_traffic_bytes_per_second") > Some(0.0);
+    until("bytes", has_bytes, true).await;
+    let dollars = || {
+        [
+            metric("zonewise_monthly_saved_dollars"),
+            status(&serve, "summary", "/traffic/monthlySavedByZonewise").as_f64(),
+            status(&serve, "savings", "/total/now/dollars").as_f64(),
+        ]
+    };
+    assert_eq!(dollars(), [None; 3]);
+    assert_eq!(serve.status().get("/api/v1/savings").status, 404);
+
+    api.lease.delete();
+    let are_saved = || dollars().map(|it| it > Some(0.0));
+    until("a saving as the leader", are_saved, [true; 3]).await;
+}
+
+#[tokio::test]
 async fn a_leader_claims_no_dollars_before_it_has_read_the_routes() {
     let pods = (0..12).flat_map(|pod| cadvisor("shop", &format!("web-{pod}"), 1e6));
     let Some(bytes) = Prometheus::with(&pods.collect::<Vec<_>>()).start() else {

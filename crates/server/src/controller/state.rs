@@ -50,6 +50,11 @@ impl ControllerState {
         self.leadership.get().is_some_and(Leadership::is_leader)
     }
 
+    /// False if no controller runs.
+    pub(crate) fn is_follower(&self) -> bool {
+        self.leadership.get().is_some_and(|it| !it.is_leader())
+    }
+
     /// Signals a change of `scopes`, `failing` or `loads` to one waiter.
     pub(crate) fn changed(&self) -> &Notify {
         &self.loads.changed

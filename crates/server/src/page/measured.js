@@ -36,7 +36,7 @@ const source = ({ oneSample }) => (oneSample ? "one sample" : "the last window")
  */
 export function sourceNotice({ load, leader }, problem) {
   if (problem) return notice("Measuring fails.", `Nothing is learned where samples are missing: ${problem.message}; ${problem.remedy}.`);
-  const follower = `Only the leader${leader ? ` (${leader})` : ""} measures. zonewise dashboard shows its page.`;
+  const follower = `Only the leader${leader ? ` (${leader})` : ""} measures, and knows the savings. zonewise dashboard shows its page.`;
   return {
     Follower: notice("This replica measures no load.", follower, "info"),
     Pending: notice("No load is measured yet.", "The first window is running.", "info"),

@@ -19,6 +19,7 @@ use zonewise_report::{
 };
 
 use super::inputs::ReportInputs;
+use crate::controller::state::ControllerState;
 
 const MAX_HISTORY: usize = 8;
 
@@ -58,9 +59,13 @@ impl ServiceIndex {
         Some(&self.services[position.ok()?])
     }
 
-    /// The sum of all credits. It is not stored, because an index can outlast a term.
-    pub(super) fn savings(&self, is_leader: bool) -> Savings {
-        Savings::sum(self.services.iter().map(|it| it.credit(is_leader)))
+    /// The sum of all credits, which a follower does not know. It is not stored, because an index
+    /// can outlast a term.
+    pub(super) fn savings(&self, controller: &ControllerState) -> Savings {
+        if controller.is_follower() {
+            return Savings::default();
+        }
+        Savings::sum(self.services.iter().map(|it| it.credit(controller)))
     }
 
     pub(super) fn is_synced(&self) -> bool {
@@ -155,11 +160,11 @@ impl IndexedService {
     /// What zonewise saves for the Service. The status API and the metrics take it from here.
     ///
     /// Until the leader has examined the Service, its traffic may bypass the hints, so only a loss
-    /// counts. Prometheus would also keep a false saving. Other replicas examine nothing, and so
-    /// have nothing to wait for.
-    pub(super) fn credit(&self, is_leader: bool) -> Credit {
+    /// counts. Prometheus would also keep a false saving. A replica without a controller has no
+    /// leader to wait for.
+    pub(super) fn credit(&self, controller: &ControllerState) -> Credit {
         let mut credit = Credit::of(&self.rows, self.kubernetes_in_zone);
-        if is_leader && !self.is_examined {
+        if controller.leadership.get().is_some() && !self.is_examined {
             credit.in_zone = credit.in_zone.min(0.0);
             credit.monthly_dollars = credit.monthly_dollars.map(|it| it.min(0.0));
         }

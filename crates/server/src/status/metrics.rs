@@ -104,8 +104,7 @@ impl OutcomeCollector {
         encoder: &mut DescriptorEncoder<'_>,
         index: &ServiceIndex,
     ) -> fmt::Result {
-        let leadership = self.state.controller.leadership.get();
-        if leadership.is_some_and(|it| !it.is_leader()) {
+        if self.state.controller.is_follower() {
             return Ok(());
         }
         let name = "zonewise_safety_net_services";
@@ -114,7 +113,7 @@ impl OutcomeCollector {
         let counts = counts.map(|(state, count)| (state.into(), number(count as u64)));
         gauges(encoder, name, help, "state", counts)?;
         encode_borrowers(encoder, index)?;
-        savings::encode(encoder, index, self.state.controller.is_leader())
+        savings::encode(encoder, index, &self.state.controller)
     }
 }
 
@@ -172,7 +171,7 @@ impl Collector for OutcomeCollector {
             money::encode_source(&mut encoder, traffic)?;
         }
         if let Some(totals) = &index.totals.traffic {
-            let savings = index.savings(self.state.controller.is_leader());
+            let savings = index.savings(&self.state.controller);
             money::encode_totals(&mut encoder, totals, savings)?;
         }
         if self.max_services == 0 {

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use axum::http::StatusCode;
 use zonewise_report::SavingReport;
 
-use super::response::{JsonResult, json};
+use super::response::{HttpError, JsonResult, json};
 use super::state::StatusState;
 use super::traffic::SavingsAnswer;
 
@@ -15,6 +16,10 @@ const REUSE_FACTOR: u32 = 20;
 
 pub(super) fn respond(state: &StatusState) -> JsonResult {
     let index = state.synced_index()?;
+    if state.controller.is_follower() {
+        let why = "only the leader knows the savings; zonewise dashboard connects to it";
+        return Err(HttpError(StatusCode::NOT_FOUND, why.to_owned()));
+    }
     let began = Instant::now();
     if let Some(answer) = state.savings.load_full()
         && began < answer.expires
@@ -24,10 +29,9 @@ pub(super) fn respond(state: &StatusState) -> JsonResult {
 
     let read = state.saving_history.load_full();
     let history = read.as_deref().and_then(|it| it.as_ref().ok());
-    let is_leader = state.controller.is_leader();
     let services = index.services.iter();
     let services: Vec<_> = services
-        .map(|it| (&*it.rows, it.credit(is_leader)))
+        .map(|it| (&*it.rows, it.credit(&state.controller)))
         .collect();
     let report = state
         .inputs()

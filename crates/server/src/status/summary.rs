@@ -35,14 +35,13 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
     let index = state.index.load();
     let controller = &state.controller;
     let leadership = controller.leadership.get();
-    let is_leader = controller.is_leader();
     let failing = controller.failing.load();
     ReplicaSummary {
         generation: index.generation,
         replica: ReplicaIdentity {
             name: state.settings.replica.clone(),
             version: VERSION.to_owned(),
-            leader: is_leader,
+            leader: controller.is_leader(),
         },
         leader: leadership.and_then(Leadership::holder),
         controller: leadership.is_some(),
@@ -72,7 +71,7 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
             .traffic
             .load()
             .as_ref()
-            .map(|traffic| traffic.summary(index.savings(is_leader))),
+            .map(|traffic| traffic.summary(index.savings(controller))),
     }
 }
 

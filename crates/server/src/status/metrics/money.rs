@@ -1,4 +1,4 @@
-//! Exports bytes and money. Every replica has the same series, and none has any without Prometheus.
+//! Exports bytes and money. No replica has any of these series without Prometheus.
 
 use std::fmt;
 use std::sync::Arc;
@@ -55,7 +55,7 @@ pub(super) fn encode_totals(
     gauges(encoder, name, help, "stage", stages(&totals.monthly_cost))?;
 
     let name = "zonewise_monthly_saved_dollars";
-    let help = "What the Services that zonewise hints save against the hints that Kubernetes would set for them";
+    let help = "What the Services that zonewise hints save against the hints that Kubernetes would set for them. Absent on a follower";
     if let Some(dollars) = savings.monthly_saved_by_zonewise {
         gauge(encoder, name, help, dollars)?;
     }

@@ -8,6 +8,7 @@ use zonewise_client::prometheus::savings::{DOLLARS, SERVICES, SHARE};
 use zonewise_report::Credit;
 
 use crate::admin::{gauge, number, service_gauges};
+use crate::controller::state::ControllerState;
 use crate::status::index::{IndexedService, ServiceIndex};
 
 /// Bounds the series. The limit on rewrites gives an inherited Overlap about 200 Services.
@@ -22,17 +23,16 @@ fn dollars(service: &IndexedService, credit: Credit) -> Option<f64> {
     credit.monthly_dollars
 }
 
-/// `is_leader` is false in a replica without a controller.
 pub(super) fn encode(
     encoder: &mut DescriptorEncoder<'_>,
     index: &ServiceIndex,
-    is_leader: bool,
+    controller: &ControllerState,
 ) -> fmt::Result {
     // An empty index would look like a time without savings.
     if !index.is_synced() {
         return Ok(());
     }
-    let services = index.services.iter().map(|it| (it, it.credit(is_leader)));
+    let services = index.services.iter().map(|it| (it, it.credit(controller)));
     let mut services: Vec<_> = services.collect();
     services.retain(|(_, credit)| credit.in_zone != 0.0);
     let help = "Services that keep more or less in zone than under Kubernetes' own routing. Absent on a follower";
