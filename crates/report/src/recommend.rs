@@ -332,7 +332,7 @@ impl Choice {
             remedy,
             is_large_and_left_out: self.in_zone().is_none()
                 && self.left_out >= LARGE
-                && self.verdict.why_no_action != Some(WhyNoAction::NoData),
+                && !self.lacks_input,
             has_upper_estimate: bytes.is_some_and(|it| it.upper.is_some()),
             namespace: namespace.into(),
             name: name.into(),

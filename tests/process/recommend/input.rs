@@ -36,6 +36,39 @@ fn a_dump_without_slices_or_nodes_allows_no_verdict() {
 }
 
 #[test]
+fn a_service_that_can_not_be_judged_is_not_said_to_gain_nothing() {
+    let services = [
+        loaded("shop/web"),
+        loaded("shop/web").in_same_zone(),
+        loaded("shop/web").annotated(TOPOLOGY_MODE, "Auto"),
+    ];
+    // A fault without a field leaves the objects of its kind out.
+    let faults = [
+        ("Node", None),
+        ("EndpointSlice", None),
+        ("Service", Some("/spec/ports")),
+        ("EndpointSlice", Some("/addressType")),
+        ("EndpointSlice", Some("/metadata/labels/version")),
+    ];
+    for (number, service) in services.iter().enumerate() {
+        for (kind, field) in faults {
+            let all = nodes(EQUAL_ZONES).into_iter().chain(service.objects());
+            let damaged = all.filter_map(|it| match field {
+                _ if it["kind"] != kind => Some(it),
+                Some(field) => Some(it.with(field, 5)),
+                None => None,
+            });
+            let report = recommend(&folder(&damaged.collect::<Vec<_>>()), "");
+            let case = format!("Service {number}, {kind} {field:?}: {report}");
+            assert_eq!(report["withoutAnnotation"][0]["reason"], "NoData", "{case}");
+            let row = &report["services"][0];
+            assert_eq!(row["action"], "None", "{case}");
+            assert!(row["message"].to_string().contains(kind), "{case}");
+        }
+    }
+}
+
+#[test]
 fn each_namespace_may_be_saved_at_another_time() {
     let mut objects = nodes(EQUAL_ZONES);
     for (key, minute) in [("blog/web", 10), ("pay/api", 20), ("shop/cart", 30)] {

@@ -23,6 +23,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use zonewise_files::Problem;
 use zonewise_hints::cluster::facts::suitability::{Objection, other_owner};
 use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
 use zonewise_hints::cluster::records::service::ServiceRecord;
@@ -54,6 +55,7 @@ use crate::preview::outlook::{Protection, outlook};
 use crate::preview::{FULL, NoForecast, PeakLoad};
 use crate::records::category::Category;
 use crate::records::diagnosis::Condition;
+use crate::records::facts::ObjectFault;
 use crate::records::row::ServiceRow;
 use crate::records::service::{ServiceAnalysis, ServiceReport};
 use crate::records::trouble::Trouble;
@@ -200,6 +202,7 @@ fn judge(
         trial: OverlapTrial::new(&runs),
         load: OnceCell::new(),
     };
+    let lacks_input = service.is_malformed() || missing_input(&runs).is_some();
     let mut verdict = service.verdict();
     let mut others = rows.iter().filter(|it| it.address_type != row.address_type);
     if verdict.why_no_action == Some(WhyNoAction::Done)
@@ -215,6 +218,7 @@ fn judge(
         service: name.clone(),
         verdict,
         effect,
+        lacks_input,
         load: service.load,
         row,
         rows,
@@ -266,6 +270,10 @@ impl Subject<'_> {
     fn by_rules(&self) -> ActionVerdict {
         if self.row.reason_name() == Some(ReasonName::IncompleteInput) {
             return ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, sentence(&self.row.why));
+        }
+        if self.is_malformed() {
+            let reason = ObjectFault::MalformedObject.brief();
+            return ActionVerdict::held_back(WhyNoAction::NoData, reason, self.full_reason());
         }
         if !self.snapshot.capacity().isolation.is_empty() {
             let message = "The load during an isolation says nothing about the usual one.";
@@ -333,6 +341,16 @@ impl Subject<'_> {
             .records(self.name, Depth::Remedies, false)
             .into_iter();
         records.find(|it| it.row.address_type == self.row.address_type)
+    }
+
+    /// The reason for the row's decision, as `explain` gives it.
+    fn full_reason(&self) -> String {
+        self.full_record(self.survey)
+            .map_or_default(|it| it.message)
+    }
+
+    fn is_malformed(&self) -> bool {
+        self.row.reason_name() == Some(ReasonName::UnreadableObject)
     }
 
     /// What the first line of `explain` says.
@@ -554,8 +572,10 @@ impl Subject<'_> {
             let message = format!("kube-proxy uses no hints for it: {}.", self.row.why);
             return Some(ActionVerdict::none(IGNORED, message));
         }
-        if self.row.category == Category::Ineligible {
-            return Some(ActionVerdict::none("not eligible", sentence(&self.row.why)));
+        // A malformed address type looks like an unsupported one.
+        let has_malformed_slice = |run: &DryRun<'_>| run.missing == Some(Problem::Malformed);
+        if self.row.category == Category::Ineligible && !self.runs.iter().any(has_malformed_slice) {
+            return Some(ActionVerdict::none("not eligible", self.full_reason()));
         }
         if self.snapshot.fixed_spread() == EVEN {
             let message = format!("{SPREAD} asks for an even load, on it or on its Namespace.");

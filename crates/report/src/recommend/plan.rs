@@ -24,7 +24,7 @@ use zonewise_hints::trials::MIN_CHANGE;
 use super::choice::choose;
 use super::effect::Effect;
 use super::rank;
-use super::verdict::{Choice, WhyNoAction};
+use super::verdict::Choice;
 use crate::input::filter::Filter;
 use crate::input::survey::{Depth, Survey};
 use crate::lists::weights::sizes;
@@ -275,6 +275,9 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     let is_safe = (has_hints && !has_only_leftovers)
         || choice.row.ready_endpoints == 0
         || would_start(&snapshot, name, survey.settings);
+    if !is_safe && choice.lacks_input {
+        return Some(WhyNoAnnotation::NoData);
+    }
     if !is_safe || choice.verdict.could_fill_a_pod {
         return Some(WhyNoAnnotation::NoSafeStart);
     }
@@ -311,9 +314,6 @@ fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
     let any = |test: &dyn Fn(&Choice) -> bool| choices.iter().any(|it| test(it));
     let is_helped = |it: &Choice| it.is_by_annotation() && !it.verdict.is_incidental;
     let is_placed = |it: &Choice| it.effect == Effect::Placed;
-    let lacks_input = |it: &Choice| {
-        it.verdict.why_no_action == Some(WhyNoAction::NoData) && it.row.now.in_zone_share.is_none()
-    };
     // Without samples, a safe start would never end.
     if any(&|it| is_placed(it) && it.verdict.lacks_forecast)
         && !any(&|it| is_placed(it) && is_helped(it))
@@ -325,7 +325,7 @@ fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
         Some(WhyNoAnnotation::RewriteLimit)
     } else if any(&|it| it.effect == Effect::Skipped(Skip::DataPlane)) {
         Some(WhyNoAnnotation::DataPlane)
-    } else if any(&lacks_input) {
+    } else if any(&|it| it.lacks_input) {
         Some(WhyNoAnnotation::NoData)
     } else {
         Some(WhyNoAnnotation::NoGain)

@@ -165,6 +165,8 @@ pub(super) struct Choice {
     pub load: OnceCell<Result<PeakLoad, NoForecast>>,
     pub verdict: ActionVerdict,
     pub effect: Effect,
+    /// Whether an object that its hints depend on is missing from the input, or can't be read.
+    pub lacks_input: bool,
     /// The traffic in zone with the action that only a guess has ruled out.
     pub if_overruled: Option<Steps>,
     /// The part of all CPU that its pods use, as far as they count in no share.
