@@ -69,6 +69,41 @@ fn a_service_that_can_not_be_judged_is_not_said_to_gain_nothing() {
 }
 
 #[test]
+fn no_annotation_takes_over_a_service_that_can_not_be_judged() {
+    let auto = loaded("shop/api").annotated(TOPOLOGY_MODE, "Auto");
+    let mut objects = nodes(EQUAL_ZONES);
+    objects.extend(loaded("shop/web").objects());
+    for object in auto.objects() {
+        objects.push(match object["kind"].as_str() {
+            Some("EndpointSlice") => object.with("/ports", "http"),
+            _ => object,
+        });
+    }
+    let report = recommend(&folder(&objects), "");
+    assert_eq!(outcomes(&report), "web=Overlap, api=malformed object");
+
+    let output = folder(&objects).run("recommend -f a");
+    let words: Vec<_> = stdout(&output).split_whitespace().collect();
+    let text = words.join(" ");
+    let expected = "No annotation for shop: it would give Overlap to shop/api, whose objects";
+    assert!(text.contains(expected), "{text}");
+}
+
+#[test]
+fn a_malformed_address_type_leaves_the_other_slices_without_advice() {
+    let mut objects = nodes(EQUAL_ZONES);
+    objects.extend(loaded("shop/web").objects());
+    let slice = objects.iter().find(|it| it["kind"] == "EndpointSlice");
+    let other = slice.unwrap().clone().with("/metadata/name", "other");
+    objects.push(other.with("/addressType", 5));
+    let output = folder(&objects).run("explain -f a shop/web -o json");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let mut rows = report["services"].as_array().unwrap().iter();
+    let row = rows.find(|it| it["addressType"] == "IPv4").unwrap();
+    assert_eq!(row["measured"]["reason"], "IncompleteInput", "{report}");
+}
+
+#[test]
 fn each_namespace_may_be_saved_at_another_time() {
     let mut objects = nodes(EQUAL_ZONES);
     for (key, minute) in [("blog/web", 10), ("pay/api", 20), ("shop/cart", 30)] {

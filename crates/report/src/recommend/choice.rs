@@ -23,7 +23,6 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use zonewise_files::Problem;
 use zonewise_hints::cluster::facts::suitability::{Objection, other_owner};
 use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
 use zonewise_hints::cluster::records::service::ServiceRecord;
@@ -202,8 +201,9 @@ fn judge(
         trial: OverlapTrial::new(&runs),
         load: OnceCell::new(),
     };
-    let lacks_input = service.is_malformed() || missing_input(&runs).is_some();
     let mut verdict = service.verdict();
+    let lacks_input = verdict.why_no_action == Some(WhyNoAction::NoData)
+        && (service.is_malformed() || missing_input(&runs).is_some());
     let mut others = rows.iter().filter(|it| it.address_type != row.address_type);
     if verdict.why_no_action == Some(WhyNoAction::Done)
         && let Some(other) = others.find(|it| it.problem)
@@ -573,8 +573,9 @@ impl Subject<'_> {
             return Some(ActionVerdict::none(IGNORED, message));
         }
         // A malformed address type looks like an unsupported one.
-        let has_malformed_slice = |run: &DryRun<'_>| run.missing == Some(Problem::Malformed);
-        if self.row.category == Category::Ineligible && !self.runs.iter().any(has_malformed_slice) {
+        if self.row.category == Category::Ineligible
+            && !self.runs.iter().any(DryRun::has_malformed_slice)
+        {
             return Some(ActionVerdict::none("not eligible", self.full_reason()));
         }
         if self.snapshot.fixed_spread() == EVEN {

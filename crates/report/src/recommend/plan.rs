@@ -268,6 +268,9 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     if NetSwitch::of(&snapshot) == NetSwitch::Excluded {
         return Some(WhyNoAnnotation::ExcludedService);
     }
+    if choice.lacks_input {
+        return Some(WhyNoAnnotation::NoData);
+    }
     // Left-over hints can be even. Without a start, Overlap may follow them only where the
     // Service's own action would be Overlap too.
     let has_only_leftovers = choice.effect == Effect::Placed && choice.verdict.is_incidental;
@@ -275,9 +278,6 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     let is_safe = (has_hints && !has_only_leftovers)
         || choice.row.ready_endpoints == 0
         || would_start(&snapshot, name, survey.settings);
-    if !is_safe && choice.lacks_input {
-        return Some(WhyNoAnnotation::NoData);
-    }
     if !is_safe || choice.verdict.could_fill_a_pod {
         return Some(WhyNoAnnotation::NoSafeStart);
     }

@@ -165,7 +165,7 @@ pub(super) struct Choice {
     pub load: OnceCell<Result<PeakLoad, NoForecast>>,
     pub verdict: ActionVerdict,
     pub effect: Effect,
-    /// Whether an object that its hints depend on is missing from the input, or can't be read.
+    /// Whether it can't be judged, because an object is missing from the input, or malformed.
     pub lacks_input: bool,
     /// The traffic in zone with the action that only a guess has ruled out.
     pub if_overruled: Option<Steps>,

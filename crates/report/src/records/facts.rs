@@ -93,7 +93,7 @@ impl ObjectFault {
             None
         } else if run.has_skipped_object {
             Some(Self::SkippedObject)
-        } else if run.before.iter().any(|it| it.malformed_field.is_some()) {
+        } else if run.has_malformed_slice() {
             Some(Self::MalformedObject)
         } else if run.lacks_ports() {
             Some(Self::NoPortNumber)

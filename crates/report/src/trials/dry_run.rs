@@ -385,6 +385,13 @@ impl<'a> DryRun<'a> {
         self.survey.lacks_routes
     }
 
+    /// Of any address type, because that can be the malformed field.
+    pub fn has_malformed_slice(&self) -> bool {
+        self.snapshot
+            .slices()
+            .any(|it| it.malformed_field.is_some())
+    }
+
     /// Whether endpoints are ready, but only in slices without a port number. kube-proxy ignores such slices.
     pub fn lacks_ports(&self) -> bool {
         let mut has_ready = false;

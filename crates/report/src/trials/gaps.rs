@@ -49,12 +49,11 @@ impl<'a> Gaps<'a> {
     fn find(&self, run: &DryRun<'_>) -> Option<Problem> {
         // If the files have no slices at all, they were left out. Otherwise only a Service with a selector must have one.
         let expects_slices = self.no_slices || self.needs_slices(run.service);
-        let has_malformed_slice = run.before.iter().any(|it| it.malformed_field.is_some());
         if self.no_nodes {
             Some(Problem::NoNodes)
         } else if self.has_skipped_object(run) {
             Some(Problem::OtherVersion)
-        } else if run.overall.params.is_none() && has_malformed_slice {
+        } else if run.overall.params.is_none() && run.has_malformed_slice() {
             // With an opt-in, the decision itself stops at a malformed slice.
             Some(Problem::Malformed)
         } else if run.before.is_empty() && expects_slices {

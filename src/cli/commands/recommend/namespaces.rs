@@ -15,11 +15,12 @@ use crate::cli::support::shell_line;
 
 /// A sentence for each reason why Namespaces get no annotation.
 pub(super) fn why_not_annotated(all: &[WithoutAnnotation]) -> String {
-    let mut groups: BTreeMap<WhyNoAnnotation, Vec<&WithoutAnnotation>> = BTreeMap::new();
+    let mut groups: BTreeMap<_, Vec<&WithoutAnnotation>> = BTreeMap::new();
     for namespace in all {
-        groups.entry(namespace.reason).or_default().push(namespace);
+        let key = (namespace.reason, namespace.service.is_some());
+        groups.entry(key).or_default().push(namespace);
     }
-    let sentences = groups.into_iter().map(|(reason, group)| {
+    let sentences = groups.into_iter().map(|((reason, _), group)| {
         let namespaces: Vec<&str> = group.iter().map(|it| &*it.namespace).collect();
         let services: Vec<&str> = group
             .iter()
@@ -44,6 +45,9 @@ fn cause(reason: WhyNoAnnotation, services: &str) -> String {
         Why::LessInZone => format!("{services} would keep less traffic in zone"),
         Why::RewriteLimit => "the limit on rewrites has no room".into(),
         Why::DataPlane => "it does not suit the data plane".into(),
+        Why::NoData if !services.is_empty() => {
+            format!("it would give Overlap to {services}, whose objects are missing or malformed")
+        }
         Why::NoData => "the Services' load or other data is missing".into(),
         Why::NoGain => "no Service would gain from it".into(),
         Why::PartialSelection => "only some Services are selected".into(),
