@@ -34,8 +34,7 @@ fn stored_with(web: Workload, weights: &str, tuning: &str, minutes: u32) -> Work
 fn explain(web: Workload) -> String {
     let output = cluster(&[], &[web]).run("explain shop/web --fail-on overload -f a");
     assert!(output.status.success(), "{}", stderr(&output));
-    let words: Vec<_> = stdout(&output).split_whitespace().collect();
-    words.join(" ")
+    in_one_line(stdout(&output))
 }
 
 #[test]

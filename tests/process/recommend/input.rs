@@ -28,8 +28,7 @@ fn a_dump_without_slices_or_nodes_allows_no_verdict() {
         assert!(!report["caveats"].to_string().contains("zone"), "{report}");
 
         let output = folder(&objects).run("recommend -f a");
-        let words: Vec<_> = stdout(&output).split_whitespace().collect();
-        let text = words.join(" ");
+        let text = in_one_line(stdout(&output));
         assert!(text.contains("or other data is missing"), "{text}");
         assert!(!text.contains("The totals leave out"), "{text}");
     }
@@ -83,8 +82,7 @@ fn no_annotation_takes_over_a_service_that_can_not_be_judged() {
     assert_eq!(outcomes(&report), "web=Overlap, api=malformed object");
 
     let output = folder(&objects).run("recommend -f a");
-    let words: Vec<_> = stdout(&output).split_whitespace().collect();
-    let text = words.join(" ");
+    let text = in_one_line(stdout(&output));
     let expected = "No annotation for shop: it would give Overlap to shop/api, whose objects";
     assert!(text.contains(expected), "{text}");
 }

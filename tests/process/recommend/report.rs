@@ -50,8 +50,7 @@ fn example(word: &str) -> String {
 /// The words of the line that begins with `start`.
 fn row(report: &str, start: &str) -> String {
     let line = report.lines().find(|it| it.starts_with(start));
-    let words: Vec<_> = line.unwrap_or_default().split_whitespace().collect();
-    words.join(" ")
+    in_one_line(line.unwrap_or_default())
 }
 
 #[test]
