@@ -16,6 +16,7 @@ mod picks;
 mod replicas;
 mod rollout;
 mod scale;
+mod slow_write;
 mod spread;
 mod start;
 pub mod timeline;
@@ -35,6 +36,7 @@ tests![
     two_leaders::two_leaders_do_no_harm(),
     two_leaders::a_zone_outage_that_kills_the_leader_is_reported(),
     webhook_gone::the_webhook_comes_back(),
+    slow_write::a_write_that_times_out_is_sent_again(),
     callers::weights_follow_the_callers(),
     callers::two_leaders_agree_on_weights(),
     load::learned_weights_outlast_their_leader_and_end_with_the_annotation(),

@@ -13,6 +13,7 @@ use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 use zonewise_server::controller::certificates::contents::Contents;
 
+use crate::support::audit::is_cut_off;
 use crate::support::env::Env;
 use crate::support::metrics;
 use crate::support::objects::{self, from_json};
@@ -233,8 +234,7 @@ impl CertEnv {
             // Expected failures: the object was deleted, another writer won, or the test killed the process
             // mid-request.
             let message = entry["responseStatus"]["message"].as_str();
-            let is_cut_off = message.is_some_and(|message| message.ends_with("context canceled"));
-            let is_aborted = is_cut_off && [499, 500, 504].contains(&code);
+            let is_aborted = is_cut_off(code, message.unwrap_or_default());
             code >= 400 && code != 404 && code != 409 && !is_aborted
         };
         let requests = self.requests();

@@ -6,7 +6,7 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{Api, DeleteParams};
 use serde_json::{Value, json};
 
-use super::env::{ControllerEnv, metric_is};
+use super::env::{ControllerEnv, breach_lines, metric_is};
 use crate::support::endpoint::spread;
 use crate::support::env::say;
 use crate::support::objects::{from_json, mode, no_selector, service, slice};
@@ -43,15 +43,7 @@ pub async fn a_breach_is_repaired_at_once() {
     let deleted = api.delete("web-2", &DeleteParams::default()).await;
     deleted.expect("the slice is deleted");
     let logged = within(BEFORE_ORDINARY_REPAIR, "the breach ends", async || {
-        let lines = replica.log_lines().into_iter();
-        let lines = lines.filter_map(|line| serde_json::from_str::<Value>(&line).ok());
-        let is_breach = |line: &Value| {
-            line["target"]
-                .as_str()
-                .is_some_and(|it| it.ends_with("breaches"))
-        };
-        let lines: Vec<Value> = lines.filter(is_breach).collect();
-        <[Value; 2]>::try_from(lines).map_err(|_| replica.end_of_log())
+        <[Value; 2]>::try_from(breach_lines(&replica, 0)).map_err(|_| replica.end_of_log())
     })
     .await;
     slices::assert_hinted(&env.slices("web").await, [3, 3, 3]);

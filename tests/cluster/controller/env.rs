@@ -329,13 +329,14 @@ impl ControllerEnv {
 
     // === Recorded writes ===
 
-    /// The replicas' patches after audit log position `mark`, as (replica, slice).
+    /// The replicas' patches after audit log position `mark`, as (replica, slice). A patch that was cut off does not
+    /// count, because the leader sends it again if the slice still needs it.
     pub fn patches_from(&self, mark: usize) -> Vec<(String, String)> {
         let writes = self.audit().writes_from(mark);
         let ours = writes
             .iter()
             .filter(|write| write.verb() == "patch" && write.by() != "admin")
-            .filter(|write| !write.slice().ends_with(WITNESS));
+            .filter(|write| !write.is_cut_off() && !write.slice().ends_with(WITNESS));
         ours.map(|write| (write.by().to_owned(), write.slice()))
             .collect()
     }
@@ -375,6 +376,17 @@ pub fn node_name(zone: &str, number: usize) -> String {
 /// Numbered names of Services.
 pub fn names(count: usize) -> Vec<String> {
     (0..count).map(|number| format!("web-{number}")).collect()
+}
+
+/// What a replica has logged about breaches, after position `mark` in its log.
+pub fn breach_lines(replica: &Replica, mark: usize) -> Vec<Value> {
+    let lines = replica.log_lines().into_iter().skip(mark);
+    let lines = lines.filter_map(|line| serde_json::from_str::<Value>(&line).ok());
+    let is_breach = |line: &Value| {
+        let target = line["target"].as_str();
+        target.is_some_and(|it| it.ends_with("breaches"))
+    };
+    lines.filter(is_breach).collect()
 }
 
 /// Sums a replica's samples with these labels. Returns zero if there are none or the replica is down.

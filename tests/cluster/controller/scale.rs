@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
-
-use super::env::{ControllerEnv, metric_is, names, number};
+use super::env::{ControllerEnv, breach_lines, metric_is, names, number};
 use super::ledger::Ledger;
 use crate::is_full_size;
 use crate::support::env::say;
@@ -119,10 +117,8 @@ pub async fn nodes_join_one_zone() {
 
 /// The Service of each breach that began after `mark` in the log.
 fn breached_services(replica: &Replica, mark: usize) -> Vec<String> {
-    let lines = replica.log_lines().into_iter().skip(mark);
-    let lines = lines.filter_map(|line| serde_json::from_str::<Value>(&line).ok());
-    lines
-        .filter(|line| line["target"] == "zonewise::controller::drift::breaches")
+    breach_lines(replica, mark)
+        .iter()
         .filter(|line| line["cause"].is_string())
         .filter_map(|line| Some(line["service"].as_str()?.to_owned()))
         .collect()

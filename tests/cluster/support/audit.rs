@@ -11,6 +11,12 @@ use serde::Deserialize;
 const ENDPOINT_SLICE_CONTROLLER: &str =
     "system:serviceaccount:kube-system:endpointslice-controller";
 
+/// Whether this response means that the client left first, after its own timeout or because its process ended. The API
+/// server has then rejected nothing.
+pub fn is_cut_off(code: u64, message: &str) -> bool {
+    [499, 500, 504].contains(&code) && message.ends_with("context canceled")
+}
+
 /// A write of an EndpointSlice.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -71,12 +77,18 @@ impl Write {
         self.response_status.code
     }
 
+    /// Whether the writer stopped waiting. The leader does so after 4 s, which a write can take on a busy machine.
+    #[must_use]
+    pub fn is_cut_off(&self) -> bool {
+        is_cut_off(self.code().into(), &self.response_status.message)
+    }
+
     /// Whether the API server rejected the write. Conflicts and `NotFound` are routine for controllers and don't count.
     /// A JSON patch that tests a stale version is a conflict too.
     fn is_refused(&self) -> bool {
         let code = self.response_status.code;
         let is_other_version = self.verb == "patch" && code == 422;
-        code >= 400 && code != 404 && code != 409 && !is_other_version
+        code >= 400 && code != 404 && code != 409 && !is_other_version && !self.is_cut_off()
     }
 
     /// The webhook that failed open, if any.
@@ -112,20 +124,9 @@ impl Write {
 
 impl std::fmt::Display for Write {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self {
-            verb,
-            user,
-            object_ref,
-            response_status,
-            ..
-        } = self;
-        let (namespace, name) = (&object_ref.namespace, &object_ref.name);
-        let (code, message) = (response_status.code, &response_status.message);
-        write!(
-            f,
-            "{verb} of {namespace}/{name} by {}: {code} {message}",
-            user.username
-        )
+        let (verb, slice, by) = (self.verb(), self.slice(), self.by());
+        let Status { code, message } = &self.response_status;
+        write!(f, "{verb} of {slice} by {by}: {code} {message}")
     }
 }
 

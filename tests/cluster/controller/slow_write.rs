@@ -1,0 +1,57 @@
+//! A write that takes longer than the leader waits for it.
+
+use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
+use kube::api::{Api, Patch, PatchParams};
+use serde_json::json;
+
+use super::env::{ControllerEnv, metric_is, names, number};
+use crate::support::audit::Write;
+use crate::support::wait::eventually;
+use crate::support::webhook;
+
+pub async fn a_write_that_times_out_is_sent_again() {
+    let mut env = ControllerEnv::start([1; 3]).await;
+    let replica = env.replica("z-1");
+    env.launch(&replica).await;
+    let_the_webhook_take_30_seconds(&env).await;
+    env.leader(&[&replica]).await;
+    let services = names(1);
+    env.services_by_hand(&services, [7, 7, 7]).await;
+    env.is_fresh(&services, [4; 3]).await;
+    metric_is(&replica, "zonewise_slices_drifted", &[], 0.0).await;
+
+    let mark = env.audit().writes();
+    env.proxy.black_hole(Some(replica.webhook_port));
+    env.add_nodes([1, 0, 0], 1).await;
+    eventually("the leader stops waiting", async || {
+        let writes = env.audit().writes_from(mark);
+        let is_cut_off = writes.iter().any(Write::is_cut_off);
+        is_cut_off
+            .then_some(())
+            .ok_or_else(|| format!("{writes:?}"))
+    })
+    .await;
+    env.proxy.black_hole(None);
+
+    env.is_fresh(&services, [8, 4, 4]).await;
+    metric_is(&replica, "zonewise_slices_drifted", &[], 0.0).await;
+    let failed = [("result", "failed")];
+    assert!(number(&replica, "zonewise_drift_patches_total", &failed) >= 1.0);
+    let patches = env.patches_from(mark);
+    assert!(patches.len() <= 1, "{patches:?}");
+    assert_eq!(env.write_faults(), Vec::<String>::new());
+}
+
+/// With a shorter timeout than the leader's, the API server would store the slice without the webhook.
+async fn let_the_webhook_take_30_seconds(env: &ControllerEnv) {
+    let api: Api<MutatingWebhookConfiguration> = Api::all(env.client.clone());
+    let patient = json!({"webhooks": [{"name": webhook::NAME, "timeoutSeconds": 30}]});
+    let patched = api
+        .patch(
+            &env.name,
+            &PatchParams::default(),
+            &Patch::Strategic(patient),
+        )
+        .await;
+    patched.expect("the webhook configuration is patched");
+}
