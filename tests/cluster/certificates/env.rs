@@ -13,7 +13,7 @@ use kube::api::{Api, Patch, PatchParams};
 use serde_json::{Value, json};
 use zonewise_server::controller::certificates::contents::Contents;
 
-use crate::support::audit::is_cut_off;
+use crate::support::audit::is_abandoned;
 use crate::support::env::Env;
 use crate::support::metrics;
 use crate::support::objects::{self, from_json};
@@ -234,8 +234,8 @@ impl CertEnv {
             // Expected failures: the object was deleted, another writer won, or the test killed the process
             // mid-request.
             let message = entry["responseStatus"]["message"].as_str();
-            let is_aborted = is_cut_off(code, message.unwrap_or_default());
-            code >= 400 && code != 404 && code != 409 && !is_aborted
+            let message = message.unwrap_or_default();
+            code >= 400 && code != 404 && code != 409 && !is_abandoned(code, message)
         };
         let requests = self.requests();
         let refused = requests.iter().filter(|entry| refused(entry));

@@ -11,8 +11,9 @@ use k8s_openapi::api::events::v1::Event;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
+use crate::support::audit::Write;
 use crate::support::endpoint::spread;
-use crate::support::env::Env;
+use crate::support::env::{Env, say};
 use crate::support::namespaced::create_all;
 use crate::support::objects::{self, ZONES};
 use crate::support::plane::{FAILED_OPEN, Plane};
@@ -329,16 +330,17 @@ impl ControllerEnv {
 
     // === Recorded writes ===
 
-    /// The replicas' patches after audit log position `mark`, as (replica, slice). A patch that was cut off does not
-    /// count, because the leader sends it again if the slice still needs it.
+    /// The replicas' patches after audit log position `mark`, as (replica, slice).
     pub fn patches_from(&self, mark: usize) -> Vec<(String, String)> {
-        let writes = self.audit().writes_from(mark);
-        let ours = writes
-            .iter()
-            .filter(|write| write.verb() == "patch" && write.by() != "admin")
-            .filter(|write| !write.is_cut_off() && !write.slice().ends_with(WITNESS));
-        ours.map(|write| (write.by().to_owned(), write.slice()))
-            .collect()
+        patches_among(&self.audit().writes_from(mark))
+    }
+
+    /// Like [`Self::patches_from`], without those that the leader abandoned. It sends such a patch
+    /// again unless it was stored, so this suits an upper limit on needed patches.
+    pub fn answered_patches_from(&self, mark: usize) -> Vec<(String, String)> {
+        let mut writes = self.audit().writes_from(mark);
+        writes.retain(|write| !write.is_abandoned());
+        patches_among(&writes)
     }
 
     /// zonewise's Events per object, in order, as (reason, note).
@@ -363,10 +365,25 @@ impl ControllerEnv {
         self.plane().risen(&counters, webhook::NAME).await
     }
 
-    /// Writes that were rejected or bypassed the webhook.
+    /// Writes that were rejected or bypassed the webhook. Prints the abandoned ones, because a
+    /// webhook that hangs leaves no other trace.
     pub fn write_faults(&self) -> Vec<String> {
+        for write in self.audit().writes_from(0) {
+            if write.is_abandoned() {
+                say(&format!("         abandoned: {write}"));
+            }
+        }
         self.audit().faults(None)
     }
+}
+
+fn patches_among(writes: &[Write]) -> Vec<(String, String)> {
+    let ours = writes
+        .iter()
+        .filter(|write| write.verb() == "patch" && write.by() != "admin")
+        .filter(|write| !write.slice().ends_with(WITNESS));
+    ours.map(|write| (write.by().to_owned(), write.slice()))
+        .collect()
 }
 
 pub fn node_name(zone: &str, number: usize) -> String {

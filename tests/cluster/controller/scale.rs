@@ -66,7 +66,7 @@ pub async fn nodes_join_one_zone() {
     let took = env.is_fresh(&services, cpus(more)).await;
     metric_is(&replica, "zonewise_slices_drifted", &[], 0.0).await;
 
-    let patches = env.patches_from(mark).len();
+    let patches = env.answered_patches_from(mark).len();
     let versions = ledger.since(0);
     let changing = versions.iter().filter(|v| v.hints_changed).count();
     let changed = ledger.hints_changed_since(0);
@@ -126,7 +126,7 @@ fn breached_services(replica: &Replica, mark: usize) -> Vec<String> {
 
 fn patches_of_each(env: &ControllerEnv, mark: usize) -> BTreeMap<String, usize> {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for (_, slice) in env.patches_from(mark) {
+    for (_, slice) in env.answered_patches_from(mark) {
         *counts.entry(slice).or_default() += 1;
     }
     counts

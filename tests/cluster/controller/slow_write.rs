@@ -25,8 +25,8 @@ pub async fn a_write_that_times_out_is_sent_again() {
     env.add_nodes([1, 0, 0], 1).await;
     eventually("the leader stops waiting", async || {
         let writes = env.audit().writes_from(mark);
-        let is_cut_off = writes.iter().any(Write::is_cut_off);
-        is_cut_off
+        let is_abandoned = writes.iter().any(Write::is_abandoned);
+        is_abandoned
             .then_some(())
             .ok_or_else(|| format!("{writes:?}"))
     })
@@ -37,12 +37,13 @@ pub async fn a_write_that_times_out_is_sent_again() {
     metric_is(&replica, "zonewise_slices_drifted", &[], 0.0).await;
     let failed = [("result", "failed")];
     assert!(number(&replica, "zonewise_drift_patches_total", &failed) >= 1.0);
-    let patches = env.patches_from(mark);
+    let patches = env.answered_patches_from(mark);
     assert!(patches.len() <= 1, "{patches:?}");
     assert_eq!(env.write_faults(), Vec::<String>::new());
 }
 
-/// With a shorter timeout than the leader's, the API server would store the slice without the webhook.
+/// Full-size runs give the webhook less time than the leader waits. The API server would then store
+/// the slice without the webhook.
 async fn let_the_webhook_take_30_seconds(env: &ControllerEnv) {
     let api: Api<MutatingWebhookConfiguration> = Api::all(env.client.clone());
     let patient = json!({"webhooks": [{"name": webhook::NAME, "timeoutSeconds": 30}]});

@@ -11,9 +11,9 @@ use serde::Deserialize;
 const ENDPOINT_SLICE_CONTROLLER: &str =
     "system:serviceaccount:kube-system:endpointslice-controller";
 
-/// Whether this response means that the client left first, after its own timeout or because its process ended. The API
-/// server has then rejected nothing.
-pub fn is_cut_off(code: u64, message: &str) -> bool {
+/// Whether this response means that the client left first, after its own timeout or because its
+/// process ended. The API server has then rejected nothing.
+pub fn is_abandoned(code: u64, message: &str) -> bool {
     [499, 500, 504].contains(&code) && message.ends_with("context canceled")
 }
 
@@ -77,10 +77,11 @@ impl Write {
         self.response_status.code
     }
 
-    /// Whether the writer stopped waiting. The leader does so after 4 s, which a write can take on a busy machine.
+    /// Whether the writer stopped waiting. The leader does so after 4 s, which a write can take on
+    /// a busy machine.
     #[must_use]
-    pub fn is_cut_off(&self) -> bool {
-        is_cut_off(self.code().into(), &self.response_status.message)
+    pub fn is_abandoned(&self) -> bool {
+        is_abandoned(self.code().into(), &self.response_status.message)
     }
 
     /// Whether the API server rejected the write. Conflicts and `NotFound` are routine for controllers and don't count.
@@ -88,7 +89,7 @@ impl Write {
     fn is_refused(&self) -> bool {
         let code = self.response_status.code;
         let is_other_version = self.verb == "patch" && code == 422;
-        code >= 400 && code != 404 && code != 409 && !is_other_version && !self.is_cut_off()
+        code >= 400 && code != 404 && code != 409 && !is_other_version && !self.is_abandoned()
     }
 
     /// The webhook that failed open, if any.
