@@ -95,7 +95,7 @@ async fn at_rest(replicas: &[&Replica]) {
 
 async fn has_patched(env: &ControllerEnv, mark: usize, name: &str) {
     eventually(&format!("{name} has patched a slice"), async || {
-        let patches = env.answered_patches_from(mark);
+        let patches = env.patches_from(mark);
         let has_patched = patches.iter().any(|(by, _)| by == name);
         has_patched
             .then_some(())
@@ -107,7 +107,7 @@ async fn has_patched(env: &ControllerEnv, mark: usize, name: &str) {
 /// Asserts that both replicas patched slices, and never the same slice.
 fn assert_each_by_one_of_two(env: &ControllerEnv, mark: usize) {
     let mut patched: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (by, slice) in env.answered_patches_from(mark) {
+    for (by, slice) in env.patches_from(mark) {
         patched.entry(slice).or_default().insert(by);
     }
     assert!(patched.values().all(|by| by.len() == 1), "{patched:?}");
