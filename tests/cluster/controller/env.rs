@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::support::audit::Write;
 use crate::support::endpoint::spread;
-use crate::support::env::{Env, say};
+use crate::support::env::Env;
 use crate::support::namespaced::create_all;
 use crate::support::objects::{self, ZONES};
 use crate::support::plane::{FAILED_OPEN, Plane};
@@ -365,14 +365,8 @@ impl ControllerEnv {
         self.plane().risen(&counters, webhook::NAME).await
     }
 
-    /// Writes that were rejected or bypassed the webhook. Prints the abandoned ones, because a
-    /// webhook that hangs leaves no other trace.
+    /// Writes that were rejected or bypassed the webhook.
     pub fn write_faults(&self) -> Vec<String> {
-        for write in self.audit().writes_from(0) {
-            if write.is_abandoned() {
-                say(&format!("         abandoned: {write}"));
-            }
-        }
         self.audit().faults(None)
     }
 }

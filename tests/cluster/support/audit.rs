@@ -8,6 +8,8 @@ use std::sync::Mutex;
 
 use serde::Deserialize;
 
+use super::env::say;
+
 const ENDPOINT_SLICE_CONTROLLER: &str =
     "system:serviceaccount:kube-system:endpointslice-controller";
 
@@ -169,6 +171,8 @@ impl AuditLog {
 
     /// Writes that were rejected or bypassed the webhook, in one namespace or in all. Ignores other tests' leaders:
     /// they may resubmit a slice after its own test stopped the webhook.
+    ///
+    /// Prints the abandoned writes, because a webhook that hangs leaves no other trace.
     #[must_use]
     pub fn faults(&self, namespace: Option<&str>) -> Vec<String> {
         self.with_writes(|writes| {
@@ -177,6 +181,9 @@ impl AuditLog {
                     write.object_ref.namespace == namespace && !write.is_by_other_leader(namespace)
                 })
             });
+            for write in ours.clone().filter(|write| write.is_abandoned()) {
+                say(&format!("         abandoned: {write}"));
+            }
             ours.filter_map(Write::fault).collect()
         })
     }
