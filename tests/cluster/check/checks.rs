@@ -7,7 +7,7 @@ use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::apps::v1::DaemonSet;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
+use kube::api::{Api, DeleteParams, PostParams};
 use serde_json::{Value, json};
 use zonewise_test_support::kubeconfig;
 
@@ -22,7 +22,7 @@ use crate::support::port::Port;
 use crate::support::program::folder;
 use crate::support::replica::Certificates;
 use crate::support::wait::eventually;
-use crate::support::webhook::{self, Registration};
+use crate::support::webhook::Registration;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -49,17 +49,6 @@ const NAMES: [&str; 20] = [
     "lease",
 ];
 
-/// Patches the configuration's only webhook.
-async fn change_webhook(env: &TestEnv, changes: Value) {
-    let mut webhook = changes;
-    webhook["name"] = webhook::NAME.into();
-    let api: Api<MutatingWebhookConfiguration> = Api::all(env.client.clone());
-    let patch = Patch::Strategic(json!({"webhooks": [webhook]}));
-    api.patch("zonewise", &PatchParams::default(), &patch)
-        .await
-        .expect("the configuration is changed");
-}
-
 /// Deletes the webhook configuration, if it exists.
 pub async fn delete_webhook(env: &TestEnv) {
     let api: Api<MutatingWebhookConfiguration> = Api::all(env.client.clone());
@@ -79,7 +68,7 @@ async fn make_healthy(env: &TestEnv) {
         Err(kube::Error::Api(status)) if status.code == 409 => {}
         created => drop(created.expect("a DaemonSet")),
     }
-    change_webhook(env, json!({"timeoutSeconds": 1})).await;
+    env.change_webhook(json!({"timeoutSeconds": 1})).await;
 }
 
 pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
@@ -278,16 +267,13 @@ pub async fn check_names_each_fault_of_the_webhook(env: &TestEnv) {
 
 async fn check_explains_selectors(env: &TestEnv) {
     let labels = json!({"matchLabels": {"hints": "please"}});
-    change_webhook(env, json!({"objectSelector": labels})).await;
+    env.change_webhook(json!({"objectSelector": labels})).await;
     let report = check(env, &[]).await;
     report.assert("probe", "ok", "was answered by");
     report.assert("webhook-scope", "ok", "hints=please");
 
-    change_webhook(
-        env,
-        json!({"objectSelector": {}, "namespaceSelector": labels}),
-    )
-    .await;
+    env.change_webhook(json!({"objectSelector": {}, "namespaceSelector": labels}))
+        .await;
     let report = check_until(env, "probe", "warning", &[]).await;
     report.assert(
         "probe",
@@ -298,9 +284,10 @@ async fn check_explains_selectors(env: &TestEnv) {
 }
 
 async fn check_refuses_failure_policy_fail(env: &TestEnv) {
-    change_webhook(env, json!({"failurePolicy": "Fail", "timeoutSeconds": 5})).await;
+    env.change_webhook(json!({"failurePolicy": "Fail", "timeoutSeconds": 5}))
+        .await;
     let report = check(env, &[]).await;
-    change_webhook(env, json!({"failurePolicy": "Ignore"})).await;
+    env.change_webhook(json!({"failurePolicy": "Ignore"})).await;
     report.assert(
         "failure-policy",
         "failure",
@@ -331,11 +318,8 @@ async fn check_sees_a_service_without_endpoints(env: &TestEnv) {
         .await
         .expect("a Service");
     let target = json!({"name": "no-zonewise", "namespace": "default", "path": "/mutate"});
-    change_webhook(
-        env,
-        json!({"clientConfig": {"url": null, "service": target}}),
-    )
-    .await;
+    env.change_webhook(json!({"clientConfig": {"url": null, "service": target}}))
+        .await;
     // The API server takes a moment to use the changed configuration.
     let report = eventually("the probe goes unanswered", async || {
         let report = check(env, &[]).await;

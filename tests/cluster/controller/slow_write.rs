@@ -1,19 +1,17 @@
 //! A write that takes longer than the leader waits for it.
 
-use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
-use kube::api::{Api, Patch, PatchParams};
 use serde_json::json;
 
 use super::env::{ControllerEnv, metric_is, names, number};
-use crate::support::audit::Write;
-use crate::support::wait::eventually;
-use crate::support::webhook;
+use crate::support::wait::at_least;
 
 pub async fn a_write_that_times_out_is_sent_again() {
     let mut env = ControllerEnv::start([1; 3]).await;
     let replica = env.replica("z-1");
     env.launch(&replica).await;
-    let_the_webhook_take_30_seconds(&env).await;
+    // Full-size runs give the webhook less time than the leader waits. The API server would then
+    // store the slice without the webhook.
+    env.change_webhook(json!({"timeoutSeconds": 30})).await;
     env.leader(&[&replica]).await;
     let services = names(1);
     env.services_by_hand(&services, [7, 7, 7]).await;
@@ -23,12 +21,9 @@ pub async fn a_write_that_times_out_is_sent_again() {
     let mark = env.audit().writes();
     env.proxy.black_hole(Some(replica.webhook_port));
     env.add_nodes([1, 0, 0], 1).await;
-    eventually("the leader stops waiting", async || {
+    at_least("abandoned writes", 1, || {
         let writes = env.audit().writes_from(mark);
-        let is_abandoned = writes.iter().any(Write::is_abandoned);
-        is_abandoned
-            .then_some(())
-            .ok_or_else(|| format!("{writes:?}"))
+        writes.iter().filter(|it| it.is_abandoned()).count()
     })
     .await;
     env.proxy.black_hole(None);
@@ -40,19 +35,4 @@ pub async fn a_write_that_times_out_is_sent_again() {
     let patches = env.answered_patches_from(mark);
     assert!(patches.len() <= 1, "{patches:?}");
     assert_eq!(env.write_faults(), Vec::<String>::new());
-}
-
-/// Full-size runs give the webhook less time than the leader waits. The API server would then store
-/// the slice without the webhook.
-async fn let_the_webhook_take_30_seconds(env: &ControllerEnv) {
-    let api: Api<MutatingWebhookConfiguration> = Api::all(env.client.clone());
-    let patient = json!({"webhooks": [{"name": webhook::NAME, "timeoutSeconds": 30}]});
-    let patched = api
-        .patch(
-            &env.name,
-            &PatchParams::default(),
-            &Patch::Strategic(patient),
-        )
-        .await;
-    patched.expect("the webhook configuration is patched");
 }

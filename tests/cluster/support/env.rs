@@ -8,8 +8,8 @@ use std::sync::Arc;
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::core::v1::Node;
 use kube::ResourceExt as _;
-use kube::api::{Api, DeleteParams, ListParams};
-use serde_json::json;
+use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 
@@ -105,6 +105,17 @@ impl Env {
             .register(&self.client, self.proxy.port, &self.ca())
             .await;
         self.webhook_is_called().await;
+    }
+
+    /// Patches the configuration's only webhook.
+    pub async fn change_webhook(&self, changes: Value) {
+        let mut webhook = changes;
+        webhook["name"] = super::webhook::NAME.into();
+        let api: Api<MutatingWebhookConfiguration> = Api::all(self.client.clone());
+        let patch = Patch::Strategic(json!({"webhooks": [webhook]}));
+        api.patch(&self.name, &PatchParams::default(), &patch)
+            .await
+            .expect("the configuration is changed");
     }
 
     /// Waits until slices get hints.
