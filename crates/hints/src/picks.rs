@@ -12,8 +12,6 @@ mod sizes;
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
-
 use self::places::Claim;
 pub use self::places::Displacement;
 pub use self::sightings::{SeenPods, Sightings, SignSources, ready_cores};
@@ -56,8 +54,6 @@ pub struct PickInput<'a> {
     pub cores: &'a dyn Fn(&str, &ServiceState) -> Option<f64>,
     /// The bytes a second that it serves.
     pub bytes: &'a dyn Fn(&str) -> Option<f64>,
-    /// A first step that was stored before this time has gone unanswered.
-    pub stalled_before: Timestamp,
 }
 
 /// The Services that can be skipped, sorted by name.
@@ -75,21 +71,8 @@ pub struct ServicePick {
     pub wanted: Pick,
     /// Set if the Service should lose its place, provided that the cause lasts.
     pub displacement: Option<Displacement>,
-    /// Whether it has stayed at its first step, which counts as no saving.
-    pub is_stalled: bool,
     /// Whether the leader may write its slices.
     pub is_writable: bool,
-}
-
-impl ServicePick {
-    /// The reason if the limit on rewrites leaves it without a place. A Service that has stalled
-    /// must remember that, or its size would win the place back.
-    pub fn beyond_limit(&self) -> Pick {
-        if self.is_stalled {
-            return Pick::Skipped(Skip::NoEffect);
-        }
-        Pick::Skipped(Skip::RewriteLimit)
-    }
 }
 
 impl Picks {
@@ -106,7 +89,6 @@ impl Picks {
         (data_plane, platform): (DataPlane, Platform),
         excludes: &dyn Fn(&str, &SliceRecord) -> bool,
         bytes: &dyn Fn(&str) -> Option<f64>,
-        stalled_before: Timestamp,
     ) -> Self {
         Self::of(&PickInput {
             cluster,
@@ -118,7 +100,6 @@ impl Picks {
             is_seen: &|name| sightings.pods.contains_key(name),
             cores: &|name, _| sightings.pods.get(name)?.cores,
             bytes,
-            stalled_before,
         })
     }
 
@@ -150,7 +131,6 @@ impl Picks {
                 present,
                 wanted: refusal.map_or(present, Pick::Skipped),
                 displacement: None,
-                is_stalled: input.is_stalled(state),
                 is_writable: mode == Mode::Active && !is_excluded,
             };
             // A leader that has not read the pods can't tell whether hints suit them. A Service
@@ -188,7 +168,7 @@ impl Picks {
         let cluster = &input.cluster.with_options(options);
         let picks = Self::of(&PickInput { cluster, ..*input });
         picks.assume(input.cluster, |it| match it.displacement {
-            Some(Displacement::Excess) => Some(it.beyond_limit()),
+            Some(Displacement::Excess) => Some(Pick::Skipped(Skip::RewriteLimit)),
             Some(Displacement::Outranked(_)) | None => Some(it.wanted),
         })
     }
@@ -237,7 +217,7 @@ fn share_places(
         let pick = &mut picks[index];
         let is_placed = pick.present == Pick::Placed;
         if !is_placed {
-            pick.wanted = pick.beyond_limit();
+            pick.wanted = Pick::Skipped(Skip::RewriteLimit);
             if challengers.len() >= CHALLENGERS && cost(state) > 0 {
                 continue;
             }
@@ -245,7 +225,7 @@ fn share_places(
         let gain = gain(input, &pick.name, state).unwrap_or(0.0);
         let claim = Claim {
             index,
-            saving: if pick.is_stalled { 0.0 } else { size * gain },
+            saving: size * gain,
             cost: cost(state),
         };
         if is_placed {
@@ -314,16 +294,6 @@ fn gain(input: &PickInput<'_>, name: &str, state: &ServiceState) -> Option<f64> 
 }
 
 impl PickInput<'_> {
-    fn is_stalled(&self, state: &ServiceState) -> bool {
-        let Some(stored) = state.stored_weights() else {
-            return false;
-        };
-        let is_old = stored
-            .written_at()
-            .is_some_and(|it| it < self.stalled_before);
-        (stored.tuning().is_test && is_old) || stored.skip() == Some(Skip::NoEffect)
-    }
-
     /// Why hints don't suit the Service.
     fn refusal(&self, name: &str, state: &ServiceState) -> Option<Skip> {
         let suitability = Suitability {

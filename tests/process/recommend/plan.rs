@@ -257,7 +257,6 @@ fn leaders_picks(folder: &Folder, workloads: &[Workload]) -> BTreeSet<String> {
         platform,
         &|_, _| false,
         &|_| None,
-        jiff::Timestamp::MIN,
     );
     let placed = all.iter().filter(|it| it.wanted == Pick::Placed);
     placed.map(|it| it.name.to_string()).collect()

@@ -5,6 +5,7 @@ mod counter_gaps;
 pub mod pod_metrics;
 pub mod pod_resources;
 pub mod pod_signs;
+pub mod probes;
 pub mod samples;
 pub mod sampling;
 pub mod threads;

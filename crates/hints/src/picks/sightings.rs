@@ -36,7 +36,7 @@ impl SeenPods {
         let endpoints = all_endpoints(state.slices.iter());
         Self {
             cores: ready_cores(state, samples),
-            signs: pod_signs(&endpoints, Some(samples), |_| None),
+            signs: pod_signs(state, &endpoints, Some(samples), |_| None),
         }
     }
 }
@@ -70,7 +70,9 @@ impl Sightings {
 /// The CPU that the ready pods of a Service use. Idle pods count as 0, however many they are.
 /// `None` if none has a sample.
 pub fn ready_cores(state: &ServiceState, samples: &Samples) -> Option<f64> {
-    let loads = ready_loads(routed_endpoints(state), samples);
+    let pods = ready_pods(routed_endpoints(state), samples);
+    let found = pods.into_iter().filter_map(|pod| samples.of(pod));
+    let loads: Vec<f64> = found.map(|it| it.load).collect();
     if !samples.is_cpu() || loads.is_empty() {
         return None;
     }
@@ -80,14 +82,15 @@ pub fn ready_cores(state: &ServiceState, samples: &Samples) -> Option<f64> {
     Some(loads.iter().sum())
 }
 
-fn ready_loads<'e>(
+/// The ready pods that have a usable sample.
+fn ready_pods<'e>(
     endpoints: impl Iterator<Item = &'e EndpointRecord>,
     samples: &Samples,
-) -> Vec<f64> {
+) -> Vec<PodId> {
     let ready = endpoints.filter(|it| it.is_ready());
     let pods: BTreeSet<PodId> = ready.filter_map(|it| it.pod).collect();
-    let found = pods.into_iter().filter_map(|pod| samples.possible(pod));
-    found.map(|it| it.load).collect()
+    let has_sample = |pod: &PodId| samples.possible(*pod).is_some();
+    pods.into_iter().filter(has_sample).collect()
 }
 
 fn all_endpoints<'s>(
@@ -98,6 +101,7 @@ fn all_endpoints<'s>(
 
 /// The signs of the pods in their `samples`, and those that `in_files` finds.
 fn pod_signs<'s>(
+    state: &ServiceState,
     endpoints: &[&EndpointRecord],
     samples: Option<&Samples>,
     in_files: impl Fn(PodId) -> Option<&'s [PodSign]>,
@@ -115,7 +119,8 @@ fn pod_signs<'s>(
         all.extend(signs);
     }
     if let Some(samples) = samples
-        && samples.has_idle_beside_workers(&ready_loads(endpoints.iter().copied(), samples))
+        && samples.may_have_spares(state)
+        && samples.has_idle_among(&ready_pods(endpoints.iter().copied(), samples))
     {
         all.push(PodSign::IdleBesideWorkers);
     }
@@ -165,7 +170,8 @@ impl<'a> SignSources<'a> {
             signs.map(Box::as_ref)
         };
         let endpoints = all_endpoints(slices);
-        let in_pods = pod_signs(&endpoints, samples, in_files);
+        let state = cluster.service(service).unwrap_or_default();
+        let in_pods = pod_signs(&state, &endpoints, samples, in_files);
         self.with_routes(cluster, service, &endpoints, in_pods)
     }
 

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::facts::signs::ServiceSigns;
 use zonewise_hints::cluster::facts::suitability::{Objection, Suitability};
@@ -156,8 +155,6 @@ impl Survey<'_> {
             is_seen: &|_| true,
             cores: &|name, state| ready_cores(state, self.sampling?.samples.get(split(name).0)?),
             bytes: &|name| self.traffic?.served(name),
-            // A forecast moves no place from one Service to another.
-            stalled_before: Timestamp::MIN,
         })
     }
 

@@ -28,7 +28,6 @@ use zonewise_hints::decide::policy::{Policy, stored_pick};
 use zonewise_hints::picks::{Picks, ServicePick};
 use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::settings::{Mode, Settings};
-use zonewise_load::LONG_WAIT_WINDOWS;
 use zonewise_report::TrafficTable;
 
 use self::clocks::Clocks;
@@ -218,7 +217,7 @@ impl Picker {
                 continue;
             }
             if displaced.contains(&pick.name) {
-                wanted = pick.beyond_limit();
+                wanted = Pick::Skipped(Skip::RewriteLimit);
             }
             if (wanted == Pick::Placed) != (pick.present == Pick::Placed) {
                 self.propose(&pick.name, wanted);
@@ -246,7 +245,6 @@ impl Picker {
             (picking.data_plane, picking.platform),
             &|service, slice| scope::is_excluded(&scopes, cluster, service, slice),
             &|service| traffic.as_ref()?.served(service),
-            Timestamp::now() - self.window * u32::from(LONG_WAIT_WINDOWS),
         )
     }
 

@@ -81,7 +81,6 @@ impl Fixture {
             platform,
             &|_, _| false,
             &|_| None,
-            "2026-01-01T00:10:00Z".parse().unwrap(),
         )
     }
 
@@ -400,37 +399,9 @@ fn idle_pods_keep_a_service_from_a_place_but_take_none_away() {
 }
 
 #[test]
-fn a_service_that_has_stalled_wins_no_place_from_another() {
+fn a_stored_skip_of_an_unknown_name_waits_for_the_leader() {
     let mut env = with_leader(json!({}));
-    env.add(skipped_slice().annotated(TUNING, format!("{TIME} spread=0,skip=NoEffect")));
+    env.add(skipped_slice().annotated(TUNING, format!("{TIME} spread=0,skip=Unheard")));
+    assert_eq!(env.pick(), Some(Pick::Skipped(Skip::Waiting)));
     assert_eq!(env.leaders_picks(Vec::new()).0[0].wanted, Pick::Placed);
-
-    for name in (0..200).map(|it| format!("asleep-{it}")) {
-        let empty = builders::slice(&name, &name, []).by_controller();
-        env.add(service(&name)).add(empty.annotated(WEIGHTS, TIME));
-    }
-    let Picks(all) = env.leaders_picks(Vec::new());
-    assert!(all.iter().all(|it| it.displacement.is_none()));
-    assert_eq!(all[200].wanted, Pick::Skipped(Skip::NoEffect));
-}
-
-#[test]
-fn only_a_first_step_that_has_lasted_counts_as_stalled() {
-    for (time, tuning, is_stalled) in [
-        (TIME, "spread=83,cause=start,hints=test", true),
-        (
-            "2026-01-01T00:20:00Z",
-            "spread=83,cause=start,hints=test",
-            false,
-        ),
-        (TIME, "spread=65,cause=start", false),
-    ] {
-        let slice = hinted(six_pods(), EVEN)
-            .annotated(WEIGHTS, format!("{time} a=33.3,b=33.3,c=33.3"))
-            .annotated(TUNING, format!("{time} {tuning}"));
-        let mut env = with_leader(json!({}));
-        env.add(slice);
-        let Picks(all) = env.leaders_picks(Vec::new());
-        assert_eq!(all[0].is_stalled, is_stalled, "{time} {tuning}");
-    }
 }

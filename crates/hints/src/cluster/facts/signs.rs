@@ -32,7 +32,7 @@ impl ServiceSigns {
     /// Whether some pods are idle although the hints send them traffic, and others work. The load
     /// loop then takes no step.
     pub fn has_idle_peers(&self, tuning: Tuning) -> bool {
-        (tuning.spread == EVEN || tuning.is_test) && self.pods.contains(&PodSign::IdleBesideWorkers)
+        tuning.spread == EVEN && self.pods.contains(&PodSign::IdleBesideWorkers)
     }
 }
 

@@ -253,6 +253,22 @@ pub struct PortKey {
     pub protocol: Box<str>,
 }
 
+impl PortKey {
+    /// Whether its name suggests metrics or administration, as `http-metrics` does.
+    pub(crate) fn is_for_metrics(&self) -> bool {
+        const WORDS: [&str; 3] = ["prometheus", "exporter", "monitoring"];
+        // Only a whole name counts, because `admin-api` can be the main port of a program.
+        #[rustfmt::skip]
+        const NAMES: [&str; 11] = [
+            "admin", "debug", "health", "healthz", "management", "mgmt", "actuator", "pprof",
+            "status", "stats", "jmx",
+        ];
+        let mut words = self.name.split('-');
+        words.any(|word| word.ends_with("metrics") || WORDS.contains(&word))
+            || NAMES.contains(&self.name.trim_start_matches("http-"))
+    }
+}
+
 /// The fields of an EndpointSlice that zonewise caches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SliceRecord {

@@ -157,23 +157,10 @@ impl ServiceState {
         self.pods().any(|pod| sorted.binary_search(&pod).is_ok())
     }
 
-    /// Whether the Service has ports, and the name of each suggests metrics or administration, as
-    /// `http-metrics` does.
+    /// Whether the Service has ports, and each is for metrics or administration.
     fn has_only_metrics(&self) -> bool {
-        const WORDS: [&str; 3] = ["prometheus", "exporter", "monitoring"];
-        // Only a whole name counts, because `admin-api` can be the main port of a program.
-        #[rustfmt::skip]
-        const NAMES: [&str; 11] = [
-            "admin", "debug", "health", "healthz", "management", "mgmt", "actuator", "pprof",
-            "status", "stats", "jmx",
-        ];
-        let is_for_metrics = |port: &PortKey| {
-            let mut words = port.name.split('-');
-            words.any(|word| word.ends_with("metrics") || WORDS.contains(&word))
-                || NAMES.contains(&port.name.trim_start_matches("http-"))
-        };
         let ports = self.slices.iter().flat_map(|slice| slice.ports.iter());
         let mut ports = ports.peekable();
-        ports.peek().is_some() && ports.all(is_for_metrics)
+        ports.peek().is_some() && ports.all(PortKey::is_for_metrics)
     }
 }

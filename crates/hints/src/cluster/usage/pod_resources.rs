@@ -6,6 +6,7 @@
 use serde_json::Value;
 
 use super::pod_signs::PodSign;
+use super::probes::Probes;
 use super::threads::PINNED;
 use super::utilization::Basis;
 use crate::cluster::parse::name_hash::NameHash;
@@ -18,7 +19,7 @@ pub const LEAST_REQUEST: f64 = 0.05;
 /// Even a container with a small request can usually get so many cores.
 const LEAST_GUESS: f64 = 1.0;
 
-/// The CPU figures of a pod, in cores, and its signs. Nothing else of the pod is kept.
+/// The CPU figures of a pod, in cores, its signs and its probes. Nothing else of the pod is kept.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct PodResources {
     /// As for Kubernetes' autoscaler, `None` if a container has no request.
@@ -33,6 +34,7 @@ pub struct PodResources {
     pub asks_for_several_cores: bool,
     containers: Box<[(NameHash, f64, Basis)]>,
     pub signs: Box<[PodSign]>,
+    pub probes: Probes,
 }
 
 /// What a container or a whole pod uses, and what it has.
@@ -156,8 +158,9 @@ impl PodResources {
     pub fn read(pod: &Value) -> Self {
         let (spec, status) = (&pod["spec"], &pod["status"]);
         let sidecars = items(&spec["initContainers"]).filter(|it| it["restartPolicy"] == "Always");
+        let running: Vec<&Value> = items(&spec["containers"]).chain(sidecars).collect();
         let mut all = Vec::new();
-        for container in items(&spec["containers"]).chain(sidecars) {
+        for container in &running {
             let name = &container["name"];
             let mut statuses =
                 items(&status["containerStatuses"]).chain(items(&status["initContainerStatuses"]));
@@ -207,6 +210,7 @@ impl PodResources {
                 || all.iter().any(|(_, it)| it.exceed_one_core()),
             containers: containers.into(),
             signs: PodSign::of_pod(pod),
+            probes: Probes::read(running.into_iter()),
         }
     }
 

@@ -1,6 +1,6 @@
 //! Samples of the pods' load, independent of their source.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +11,8 @@ use super::pod_signs::PodSign;
 use super::utilization::Basis;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
+use crate::cluster::store::ServiceState;
+use crate::cluster::store::routed::{main_ports, routed_endpoints};
 use crate::planner::counts::ratio;
 
 /// The load of one pod during an interval.
@@ -188,6 +190,42 @@ impl Samples {
         });
         samples.sort_by(|one, other| other.load.total_cmp(&one.load));
         samples
+    }
+
+    /// Whether each Ready pod of the Service has a probe on a target port, and so listens. Pods that
+    /// have not been read don't count, but one must have been.
+    pub fn pods_listen(&self, state: &ServiceState) -> bool {
+        let ports = main_ports(state);
+        let listens = |pod: &PodResources| ports.iter().any(|(_, port)| pod.probes.reach(*port));
+        let ready = routed_endpoints(state).filter(|it| it.is_ready());
+        let known = ready.filter_map(|it| Some((it, self.resources(self.of(it.pod?)?)?)));
+        let mut known = known.peekable();
+        known.peek().is_some() && known.all(|(it, pod)| !it.fails_probes() && listens(pod))
+    }
+
+    /// Whether an idle pod of the Service may be a spare replica that does not listen.
+    pub fn may_have_spares(&self, state: &ServiceState) -> bool {
+        !state.facts.follows_hints && !self.pods_listen(state)
+    }
+
+    /// Whether one of these `pods` is idle and another works, as a whole or in one container.
+    ///
+    /// Example: the apps use 120, 3 and 3 millicores, and each has a sidecar at 25. The sums of 145,
+    /// 28 and 28 would pass for work.
+    pub fn has_idle_among(&self, pods: &[PodId]) -> bool {
+        /// A container with a smaller part of the busiest pod's CPU does not do the pod's work.
+        const LEAST_PART: f64 = 0.25;
+        let samples = pods.iter().filter_map(|pod| self.of(*pod));
+        let sums: Vec<f64> = samples.map(|it| it.load).collect();
+        let busiest = sums.iter().copied().fold(0.0, f64::max);
+        let containers = || pods.iter().flat_map(|pod| self.containers(*pod));
+        let large = containers().filter(|(_, cores)| *cores >= LEAST_PART * busiest);
+        let large: BTreeSet<NameHash> = large.map(|(name, _)| name).collect();
+        let has_idle = |container: NameHash| {
+            let own = containers().filter(|(name, _)| *name == container);
+            self.has_idle_beside_workers(&own.map(|(_, cores)| cores).collect::<Vec<_>>())
+        };
+        self.has_idle_beside_workers(&sums) || large.into_iter().any(has_idle)
     }
 
     /// Whether one of these `loads` is idle and another works, although the pods should get the same

@@ -81,7 +81,6 @@ mod tests {
                 present: Pick::Placed,
                 wanted: Pick::Placed,
                 displacement: (number == window % victims).then(|| cause_in(*window)),
-                is_stalled: false,
                 is_writable: true,
             });
             let now = start + WINDOW * *window;
