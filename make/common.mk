@@ -6,7 +6,7 @@ DIST := $(TARGET)/dist/zonewise
 # zonewise-core and the crates behind it.
 RULE_CRATES := $(addprefix --package zonewise-,core files hints load report)
 # The commit of the latest release.
-RELEASED := df1016f38e5e5def0c293fddda4ddf5b4f6d145f
+RELEASED := 9737f830bc551a49edd8e9537602984fbeeb2838
 
 # With equal flags, go build, test and vet share their cache. Otherwise go vet would compile Kubernetes again.
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath)
