@@ -3,7 +3,8 @@ kind: Service
 metadata: {name: checkout}
 spec:
   selector: {app: checkout}
-  ports: [{port: 80, targetPort: 8080}]
+  # A Namespace's annotation picks only Services that show HTTP/1.1.
+  ports: [{port: 80, targetPort: 8080, appProtocol: http}]
 ---
 # These pods use 9 % of their limit, so the pods of one zone could carry all of the traffic.
 apiVersion: apps/v1

@@ -1,5 +1,6 @@
 """The servers and the clients of the sample. Each request costs the same CPU time on any machine."""
 
+import contextlib
 import os
 import signal
 import socket
@@ -21,9 +22,11 @@ def serve():
     while True:
         done = time.process_time() + CPU_SECONDS_PER_REQUEST
         connection, _ = listener.accept()
-        with connection:
+        with connection, contextlib.suppress(OSError):
+            connection.recv(4096)
             while time.process_time() < done:
                 pass
+            connection.sendall(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 
 
 def call(service):
@@ -31,7 +34,8 @@ def call(service):
     address = (os.environ[f"{service}_SERVICE_HOST"], 80)
     try:
         with socket.create_connection(address, timeout=3) as connection:
-            connection.recv(1)
+            connection.sendall(b"GET / HTTP/1.1\r\nHost: shop\r\n\r\n")
+            connection.recv(4096)
     except OSError as error:
         print(f"{service}: {error}", flush=True)
 
