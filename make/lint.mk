@@ -2,7 +2,7 @@
 
 SHELL_SCRIPTS := .ci/package-chart .ci/require .ci/steps benches/prometheus.sh fuzz/run tests/count tests/fetch-prometheus tests/fetch-tool tests/install.sh tests/rustc-wrapper tests/released/record
 SHELL_SCRIPTS += .ci/image .ci/image-sources .ci/stand-in .ci/test-image $(wildcard tests/platforms/*)
-SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
+SHELL_SCRIPTS += $(addprefix tests/nodes/,build-release gunicorn-image prepare test-cleanup) $(filter-out %.yaml,$(wildcard tests/nodes/cluster/*))
 CRATES := zonewise $(addprefix zonewise-,$(notdir $(wildcard crates/*)) fuzz)
 GO_MODULES := tests/connections tests/controlplane tests/nodes tests/quantities benches/peers
 

@@ -9,8 +9,10 @@ NODES_ENV = PATH="$(NODES_FOLDER)/bin:$$PATH" NODES_TOOLS=$(abspath $(CACHE))/no
 WITH_NODES = tests/nodes/cluster/with-nodes $(NODES_FOLDER)
 # The program and the chart of the latest release.
 RELEASED_BUILD := $(CACHE)/released/$(RELEASED)
-# Jaeger's HotROD, for the test four-steps. Its module is in no list of `make ci`, which would download Jaeger.
-HOTROD := $(CACHE)/hotrod/$(shell cat tests/nodes/hotrod/go.* | $(SHA256) | cut -c1-12)/hotrod
+# Real applications. Their modules are in no list of `make ci`, which would download them.
+application = $(CACHE)/$(1)/$(shell cat tests/nodes/$(1)/go.* | $(SHA256) | cut -c1-12)/$(1)
+HOTROD := $(call application,hotrod)
+PODINFO := $(call application,podinfo)
 BENCH_NODES_FLAGS = $(if $(PARTS),-parts '$(PARTS)') $(if $(HARM_DEMANDS),-harm-demands '$(HARM_DEMANDS)') \
 	$(if $(DEMANDS),-demands '$(DEMANDS)') $(if $(SERVICES),-services '$(SERVICES)') \
 	$(if $(MINUTES),-minutes '$(MINUTES)') $(if $(WINDOW_SECONDS),-window '$(WINDOW_SECONDS)s') $(ARGS)
@@ -45,14 +47,16 @@ nodes-binary: $(if $(NODES_BINARY),,dist)
 	@'$(abspath $(or $(NODES_BINARY),$(DIST)))' --version
 
 .PHONY: node-images
-node-images: nodes-binary $(HELM) $(HOTROD) $(RELEASED_BUILD)/zonewise ## Write the images of test-nodes, for a cluster of your own
+node-images: nodes-binary $(HELM) $(HOTROD) $(PODINFO) $(GUNICORN) $(RELEASED_BUILD)/zonewise ## Write the images of test-nodes, for a cluster of your own
 	@$(PREPARE_NODES)
 	@tests/nodes/cluster/image $(NODES_FOLDER)/images/hotrod.tar registry.example.com/hotrod:1 $(HOTROD)
+	@tests/nodes/cluster/image $(NODES_FOLDER)/images/podinfo.tar registry.example.com/podinfo:1 $(PODINFO)
+	@tests/nodes/gunicorn-image $(NODES_FOLDER) $(GUNICORN)
 	@tests/nodes/cluster/image $(NODES_FOLDER)/images/released.tar registry.example.com/zonewise:released $(RELEASED_BUILD)/zonewise
 
-$(HOTROD): | need-go
-	$(call step,building HotROD)
-	@CGO_ENABLED=0 go build -C tests/nodes/hotrod -ldflags '-s -w' -o $(abspath $@) github.com/jaegertracing/jaeger/examples/hotrod
+$(HOTROD) $(PODINFO): | need-go
+	$(call step,building $(@F))
+	@CGO_ENABLED=0 $(call fast_go,build -C tests/nodes/$(@F)) -ldflags '-s -w' -o $(abspath $@) tool
 
 $(RELEASED_BUILD)/zonewise:
 	$(call step,building the latest release: about 10 minutes the first time)

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"os"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -18,8 +17,6 @@ const (
 	warmUpTime = 15 * time.Second
 	// steadyTime is how long a phase without a change lasts.
 	steadyTime = 3 * startWindow
-	// longestStart is what the manual allows pods whose CPU is noisy.
-	longestStart = 120 * startWindow
 	// reportTolerance is how far the reported share of the traffic in zone may be from the counted one.
 	reportTolerance = 0.05
 )
@@ -31,28 +28,25 @@ type phase struct {
 	change func(*testing.T)
 }
 
-var phases = []phase{{"before", nil}, {"rollouts", rollOutEachTier}, {"lost pod", loseAPodOfRoute}, {"after", nil}}
+var phases = []phase{{"before", nil}, {"rollouts", func(t *testing.T) { rollOut(t, hotrodTiers...) }}, {"lost pod", loseAPodOfRoute}, {"after", nil}}
 
 // routing is a way to route HotROD's traffic, with what it led to in each phase.
 type routing struct {
 	name string
 	// adopt changes the running application.
 	adopt func(*testing.T)
-	// checkSteady, if there is one, judges the bytes of each steady phase.
-	checkSteady func(t *testing.T, phase string, counted byteCounts)
-	seen        map[string]observation
+	// checkEnd, if there is one, judges the bytes of the last phase.
+	checkEnd func(*testing.T, byteCounts)
+	seen     map[string]observation
 }
 
 // adoption is the phase in which a routing comes into effect. Its length differs, so the table leaves it out.
 const adoption = "adoption"
 
 func theFourStepsReachWhatRecommendReports(t *testing.T) {
-	if os.Getenv("NODES_STATE") == "" {
-		t.Skip("only the nodes of with-nodes can be entered")
-	}
 	noHints := &routing{name: "no hints", adopt: func(*testing.T) {}}
 	sameZone := &routing{name: "PreferSameZone", adopt: preferSameZone}
-	zonewise := &routing{name: "zonewise", adopt: followTheFourSteps, checkSteady: expectReportNearCount}
+	zonewise := &routing{name: "zonewise", adopt: adoptZonewise, checkEnd: expectReportNearCount}
 	routings := []*routing{noHints, sameZone, zonewise}
 	for _, it := range routings {
 		t.Run(it.name, func(t *testing.T) {
@@ -63,8 +57,9 @@ func theFourStepsReachWhatRecommendReports(t *testing.T) {
 	t.Log("\n" + comparison(routings))
 
 	for phase, seen := range zonewise.seen {
-		if control, isPlayed := noHints.seen[phase]; isPlayed && seen.failed() > control.failed() {
-			t.Errorf("%s: %d requests failed with zonewise, and %d without hints", phase, seen.failed(), control.failed())
+		failed := seen.outcomes[frontend.name].failed()
+		if control, isPlayed := noHints.seen[phase]; isPlayed && failed > control.outcomes[frontend.name].failed() {
+			t.Errorf("%s: %d requests failed with zonewise, and %d without hints", phase, failed, control.outcomes[frontend.name].failed())
 		}
 	}
 }
@@ -72,37 +67,38 @@ func theFourStepsReachWhatRecommendReports(t *testing.T) {
 // play starts HotROD anew, so that no routing inherits the connections of another.
 func (it *routing) play(t *testing.T) {
 	it.seen = map[string]observation{}
-	app := startHotrod(t)
+	app := startApplication(t, hotrodTiers, dispatch)
 	time.Sleep(warmUpTime)
 	it.adopt(t)
-	it.record(t, adoption, app.observe(t))
+	it.seen[adoption] = app.observe(t, adoption)
 	for _, phase := range phases {
 		if phase.change == nil {
 			time.Sleep(steadyTime)
 		} else {
 			phase.change(t)
 		}
-		it.record(t, phase.name, app.observe(t))
-		if phase.change == nil && it.checkSteady != nil {
-			it.checkSteady(t, phase.name, it.seen[phase.name].bytes)
-		}
+		it.seen[phase.name] = app.observe(t, phase.name)
 	}
-}
-
-func (it *routing) record(t *testing.T, phase string, seen observation) {
-	it.seen[phase] = seen
-	for message, count := range seen.failures {
-		t.Logf("%s: %d of %d requests failed: %s", phase, count, seen.requests(), message)
+	// Reports count a gain only once the pods have been replaced, so earlier ones are too low.
+	if it.checkEnd != nil {
+		it.checkEnd(t, it.seen["after"].bytes)
 	}
 }
 
 // preferSameZone is Kubernetes' own routing, without zonewise.
 func preferSameZone(t *testing.T) {
-	for _, tier := range tiers {
+	for _, tier := range hotrodTiers {
 		run(t, "kubectl", "-n", shop, "patch", "service", tier.name, "-p", `{"spec": {"trafficDistribution": "PreferSameZone"}}`)
 		awaitHints(t, tier.name, inZone)
 	}
 	time.Sleep(proxyDelay)
+}
+
+// adoptZonewise waits only for the tiers with enough CPU use. The start of an idle tier lasts.
+func adoptZonewise(t *testing.T) {
+	followTheFourSteps(t)
+	awaitStarts(t, frontend.name, route.name)
+	show(t, newTerminal(t), "zonewise explain -n shop")
 }
 
 // followTheFourSteps runs the README's commands. The short window is the only value that it adds.
@@ -125,31 +121,6 @@ func followTheFourSteps(t *testing.T) {
 		}
 	}
 	awaitReplicas(t)
-	watchTheStarts(t)
-	show(t, terminal, commands[len(commands)-1])
-}
-
-// watchTheStarts logs each step of the safe starts, until that of route has ended. The other tiers are idle, or their
-// clients keep every connection, so their starts may last.
-func watchTheStarts(t *testing.T) {
-	began := time.Now()
-	tunings := map[string]string{}
-	for time.Since(began) < longestStart {
-		time.Sleep(startWindow)
-		for _, tier := range tiers {
-			tuning := storedTuning(t, tier.name)
-			if tuning != tunings[tier.name] {
-				t.Logf("after %s: %s has the hints %s, and the tuning %q",
-					time.Since(began).Round(time.Second), tier.name, kube.Hints(endpointsOf(t, tier.name)), tuning)
-			}
-			tunings[tier.name] = tuning
-		}
-		// A skipped Service has no tuning, and can still join.
-		if tuning := tunings["route"]; tuning != "" && !strings.Contains(tuning, "cause=start") {
-			return
-		}
-	}
-	t.Errorf("the start of route has not ended within %s", longestStart)
 }
 
 // shopReport has the keys of recommend's JSON that say what is reached.
@@ -197,12 +168,12 @@ func shareAndWeight(inZone, weight float64) string {
 }
 
 // expectReportNearCount judges the report of the README's command. It only logs the one with the kubelets' bytes.
-func expectReportNearCount(t *testing.T, phase string, counted byteCounts) {
+func expectReportNearCount(t *testing.T, counted byteCounts) {
 	plain, withBytes := reportOnShop(t), reportOnShop(t, "--bytes-from", "kubelets")
 	total := counted.total()
 	rows := []string{fmt.Sprintf("in zone (weight)\tcounted\trecommend, by %s\twith the kubelets, by %s\thints\ttuning",
 		plain.Totals.WeighedBy, withBytes.Totals.WeighedBy)}
-	for _, tier := range tiers {
+	for _, tier := range hotrodTiers {
 		count := counted[tier.name]
 		rows = append(rows, strings.Join([]string{
 			tier.name, shareAndWeight(count.inZone(), float64(count.all)/float64(total.all)),
@@ -211,25 +182,25 @@ func expectReportNearCount(t *testing.T, phase string, counted byteCounts) {
 	}
 	rows = append(rows, fmt.Sprintf("all\t%.1f %%\t%.1f %%\t%.1f %%\t\t",
 		100*total.inZone(), 100*plain.Totals.InZone.Now, 100*withBytes.Totals.InZone.Now))
-	t.Logf("%s:\n%s", phase, aligned(rows))
+	t.Log("\n" + aligned(rows))
 	show(t, newTerminal(t), recommend+" -n shop")
 
 	if math.Abs(plain.Totals.InZone.Now-total.inZone()) > reportTolerance {
-		t.Errorf("%s: recommend reports %.1f %% in zone, but the nodes have counted %.1f %%",
-			phase, 100*plain.Totals.InZone.Now, 100*total.inZone())
+		t.Errorf("recommend reports %.1f %% in zone, but the nodes have counted %.1f %%",
+			100*plain.Totals.InZone.Now, 100*total.inZone())
 	}
 	// This tells wrong shares of the Services from wrong weights.
 	byCount := plain.inZoneBy(counted)
-	t.Logf("%s: weighed by the counted bytes, recommend's shares give %.1f %%", phase, 100*byCount)
+	t.Logf("weighed by the counted bytes, recommend's shares give %.1f %%", 100*byCount)
 	if math.Abs(byCount-total.inZone()) > reportTolerance {
-		t.Errorf("%s: the Services' shares are wrong, because the nodes have counted %.1f %%", phase, 100*total.inZone())
+		t.Errorf("the Services' shares are wrong, because the nodes have counted %.1f %%", 100*total.inZone())
 	}
 }
 
 // comparison is a table with a row for each phase and routing. Phases differ in length, so the bytes are those of one request.
 func comparison(routings []*routing) string {
 	header := "phase\trouting\trequests\tfailed\tsimulated errors\tp50 ms\tp99 ms\tbytes across zones, a request\tin zone"
-	for _, tier := range tiers {
+	for _, tier := range hotrodTiers {
 		header += "\t" + tier.name
 	}
 	rows := []string{header}
@@ -239,10 +210,10 @@ func comparison(routings []*routing) string {
 			if !isPlayed {
 				continue
 			}
-			total := seen.bytes.total()
-			row := fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%.1f %%", phase.name, routing.name, seen.requests(), seen.failed(), seen.simulated,
-				seen.percentile(50), seen.percentile(99), total.crossed/seen.requests(), 100*total.inZone())
-			for _, tier := range tiers {
+			total, calls := seen.bytes.total(), seen.outcomes[frontend.name]
+			row := fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%.1f %%", phase.name, routing.name, calls.requests(), calls.failed(), calls.simulated,
+				calls.percentile(50), calls.percentile(99), total.crossed/calls.requests(), 100*total.inZone())
+			for _, tier := range hotrodTiers {
 				row += fmt.Sprintf("\t%.0f %%", 100*seen.bytes[tier.name].inZone())
 			}
 			rows = append(rows, row)

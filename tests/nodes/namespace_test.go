@@ -3,7 +3,6 @@ package nodes
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -37,15 +36,8 @@ spec: {defaultBackend: {service: {name: %[1]s, port: {number: 80}}}}
 `, service)
 }
 
-// The latest release gives Overlap to a Service with PreferSameZone in such a Namespace, so the
-// test also rolls back to it, and upgrades again.
 func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
-	upgrade := func() {
-		run(t, "helm", "-n", "zonewise", "upgrade", "zonewise", chart, "--reset-then-reuse-values", "--set", "image.tag=,"+currentImage())
-		awaitReplicas(t)
-	}
-	install(t, os.Getenv("NODES_RELEASED_CHART"), releasedImage(), "safetyNet.enabled=true", fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
-	upgrade()
+	install(t, chart, currentImage(), fmt.Sprintf("loadWindowSeconds=%.0f", startWindow.Seconds()))
 
 	// Only web and pay get so much traffic that their load shows the clients. The others share their pods.
 	createLoadedWeb(t, webRates, 30, "")
@@ -78,25 +70,6 @@ func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 	if tuning := storedTuning(t, "later"); !strings.Contains(tuning, "skip=RouteBackend") {
 		t.Fatalf("later has the tuning %q", tuning)
 	}
-
-	run(t, "helm", "-n", "zonewise", "rollback", "zonewise", "1")
-	awaitReplicas(t)
-	// With any write, the release takes pay over for Overlap.
-	run(t, "kubectl", "-n", shop, "annotate", "endpointslices", "-l", "kubernetes.io/service-name=pay", "example.com/written=again")
-	if tuning := storedTuning(t, "pay"); strings.Contains(tuning, "by=net") {
-		t.Fatalf("the release has left pay the tuning %q", tuning)
-	}
-	check(t, borrows(t))
-	awaitUnhinted(t, "orders", "blog", "later")
-	check(t, hasHints(t, "web", inZone))
-	expectShopAnswers(t, "the rollback", startWindow)
-
-	upgrade()
-	awaitUnhinted(t, "orders", "blog", "later")
-	check(t, hasHints(t, "web", inZone))
-	check(t, borrows(t))
-	awaitBorrowingUnderTheNet(t)
-	expectShopAnswers(t, "the upgrade", startWindow)
 }
 
 func borrows(t *testing.T) error {
@@ -120,17 +93,23 @@ func awaitBorrowingUnderTheNet(t *testing.T) {
 	t.Logf("pay has the hints %s, and the tuning %q", kube.Hints(endpointsOf(t, "pay")), storedTuning(t, "pay"))
 }
 
-// annotateByTheReport runs the next step of recommend, once that has samples.
+// annotateByTheReport runs the annotation that recommend prints for the Namespace, once it has samples.
 func annotateByTheReport(t *testing.T, terminal terminal) {
 	t.Helper()
 	check(t, kube.Eventually(2*patience, func() error {
 		output, err := terminal.run(recommend)
-		if err == nil && !strings.Contains(output, "kubectl annotate") {
-			return fmt.Errorf("recommend prints no annotation:\n%s", output)
+		if err != nil {
+			return err
 		}
-		return err
+		for _, command := range printedCommands(output) {
+			if strings.HasPrefix(command, "kubectl annotate") && strings.Contains(command, " namespace ") {
+				t.Logf("$ %s\n%s", recommend, output)
+				show(t, terminal, command)
+				return nil
+			}
+		}
+		return fmt.Errorf("recommend prints no annotation:\n%s", output)
 	}))
-	show(t, terminal, printedCommands(show(t, terminal, recommend))[0])
 }
 
 func awaitUnhinted(t *testing.T, services ...string) {

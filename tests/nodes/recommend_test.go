@@ -22,8 +22,7 @@ const (
 	settlingTime = 6 * time.Minute
 	// narrowingTime is how long the load loop may take to end a start under short connections, with windows of 15 s.
 	narrowingTime = 10 * time.Minute
-	// defaultNarrowingTime is the same with the default window of a minute. The pods of these tests get few
-	// requests, so their samples are noisy, and the loop needs many to see the effect of a step.
+	// defaultNarrowingTime is the same with the default window of a minute.
 	defaultNarrowingTime = 30 * time.Minute
 	// proxyDelay is how long kube-proxy may take to apply a slice.
 	proxyDelay = 3 * time.Second

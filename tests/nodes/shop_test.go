@@ -53,7 +53,7 @@ func serviceManifest(name, app, annotations string) string {
 apiVersion: v1
 kind: Service
 metadata: {name: %s, annotations: {%s}}
-spec: {selector: {app: %s}, ports: [{port: 80, targetPort: 8080}]}
+spec: {selector: {app: %s}, ports: [{port: 80, targetPort: 8080, appProtocol: http}]}
 `, name, annotations, app)
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // The node of zone-c stands for an older generation. Under the first step, its pods share their
-// hints with faster ones, and that difference must not hide the effect of the step.
+// hints with faster ones, and that difference must not keep the start from ending.
 func aStartEndsWithPodsThatDiffer(t *testing.T) {
 	// The fast pods use 42 % of their limit and the slow ones 59 %, so the average is halfFull.
 	const fastLoad, slowness = 42, 1.4

@@ -3,6 +3,7 @@ package nodes
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,13 +21,16 @@ func eachVersionFinishesTheFirstStepOfTheOther(t *testing.T) {
 // changeVersionDuringFirstStep starts a new Service, and runs helm with these arguments at its first step.
 func changeVersionDuringFirstStep(t *testing.T, arguments ...string) {
 	change := arguments[0]
-	// The Service bypass has the same pods and no hints, so its traffic can't pass the step of web.
 	createLoadedWeb(t, skewedRates, halfFull, kube.OverlapAsMode)
-	createService(t, "bypass", "")
-	awaitHints(t, "bypass", unhinted)
+	eventually(t, func() error { return hasStartingSpread(t, "web") })
 	time.Sleep(proxyDelay)
-	call(t, "bypass", skewedRates)
-	awaitUnevenStep(t)
+	call(t, "web", skewedRates)
+	check(t, kube.Eventually(narrowingTime, func() error {
+		if tuning := storedTuning(t, "web"); !strings.Contains(tuning, "hints=test") {
+			return fmt.Errorf("web has the tuning %q, which is not the first step of a start", tuning)
+		}
+		return nil
+	}))
 	oldImage := runningImage(t)
 
 	run(t, append([]string{"helm", "-n", "zonewise"}, arguments...)...)
@@ -34,20 +38,5 @@ func changeVersionDuringFirstStep(t *testing.T, arguments ...string) {
 	if runningImage(t) == oldImage {
 		t.Fatalf("after the %s, the replicas still run %s", change, oldImage)
 	}
-	for part := range 4 {
-		expectAnswersOf(t, "bypass", skewedRates, fmt.Sprintf("the wait after the %s, part %d", change, part+1), 2*startWindow)
-		check(t, isAtUnevenStep(t, "web"))
-	}
-	if sharesAllPods(t, "web") == nil {
-		t.Fatalf("after the %s, the first step has equal hints", change)
-	}
-
-	callAll(t, map[string]rates{"bypass": noRates, "web": skewedRates})
-	check(t, kube.Eventually(narrowingTime, func() error {
-		if tuning := storedTuning(t, "web"); !isBeyondFirstStep(tuning) {
-			return fmt.Errorf("after the %s, the first step has not passed: the tuning is %q", change, tuning)
-		}
-		return nil
-	}))
-	expectAnswers(t, "the next step after the "+change, 2*startWindow)
+	expectSafeNarrowing(t, "after the "+change, halfFull)
 }

@@ -67,7 +67,7 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	// The pods are idle, so this version leaves the start to the release.
 	createService(t, "starting", kube.Overlap)
 	eventually(t, func() error { return hasStartingSpread(t, "starting") })
-	// The changelog advises this spread for a Service with a slow pod.
+	// A fixed spread looks like that of a start, but must stay.
 	createService(t, "even", kube.Overlap)
 	run(t, "kubectl", "-n", shop, "annotate", "service", "even", "zonewise.dev/spread=100%")
 	helm("rollback", "zonewise", "1")
@@ -80,7 +80,6 @@ func anUpgradeAndARollbackKeepWeightsAndCertificates(t *testing.T) {
 	run(t, "kubectl", "-n", shop, "rollout", "status", "deployment/web", "--timeout", patience.String())
 	awaitStoredWeights(t, movedTo)
 	expectOtherFormsToWork(t)
-	awaitSpreadOfUnevenStep(t)
 	expectEvenLoad(t, movedRates)
 	awaitNarrowedStart(t, "starting")
 	check(t, sharesAllPods(t, "even"))
@@ -93,20 +92,6 @@ func zoneWithFewestPods(t *testing.T, one, other string) string {
 		return one
 	}
 	return other
-}
-
-// awaitSpreadOfUnevenStep waits until the release gives each zone 83 % of the six new pods. They are
-// idle, so the start stays at that step.
-func awaitSpreadOfUnevenStep(t *testing.T) {
-	eventually(t, func() error {
-		endpoints := endpointsOf(t, "uneven")
-		for _, zone := range zones {
-			if usedBy(endpoints, zone) < 5 {
-				return fmt.Errorf("uneven has the hints %q", kube.Hints(endpoints))
-			}
-		}
-		return isAtUnevenStep(t, "uneven")
-	})
 }
 
 // awaitNarrowedStart waits until the release has narrowed the spread of a start that it did not store.
@@ -126,9 +111,9 @@ var otherForms = map[string]struct{ weights, tuning, hints string }{
 	"confirmed": {"zone-a=0.01,zone-b=0.01,zone-c=0.01", "", inZone},
 	"needed":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "threshold=100,need=3", inZone},
 	"marked":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=0,need=3,by=net", inZone},
-	"roomy":     {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=0,need=3,spare=100", inZone},
+	"roomy":     {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=0,need=3,spare=34", inZone},
 	"spared":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=100,except=zone-c", "a:ab,ab b:ab,ab c:c,c"},
-	"uneven":    {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=83,cause=start,hints=test", "a:ab,abc b:abc,bc c:abc,ac"},
+	"uncounted": {"zone-a=33.33,zone-b=33.33,zone-c=33.33", "spread=0,unanswered=35", inZone},
 }
 
 // storeOtherForms writes them as a restore would, and waits until this version plans by them.

@@ -3,7 +3,7 @@ package main
 import "zonewise.dev/nodes/kube"
 
 const (
-	// surgeLoad puts the pods of a zone with 60 % of the clients at 41 %, for which spare CPU is enough.
+	// surgeLoad would put the pods of a zone with 60 % of the clients at 41 % under local hints.
 	surgeLoad = 0.23
 	// surgeMillicores keeps the pods of the other zones above what zonewise takes for idle.
 	surgeMillicores = 50

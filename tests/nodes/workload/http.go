@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -17,8 +18,8 @@ import (
 // deadlineHeader lets a server drop an expired request. With one thread, it would notice a closed connection too late.
 const deadlineHeader = "Deadline"
 
-// transportsPerZone is the number of client processes that a zone stands for. Each has a Transport of its own.
-const transportsPerZone = 20
+// usualClients is the number of client processes that a zone stands for. Each has its own Transport.
+const usualClients = 20
 
 // transports calls a Service as Go programs do by default: each keeps up to two idle connections, and dials if both are in use.
 type transports struct {
@@ -27,9 +28,9 @@ type transports struct {
 	all  []*http.Transport
 }
 
-func newTransports(address string, page control.Page) transports {
-	t := transports{url: "http://" + address + page.Path, text: page.Text}
-	for range transportsPerZone {
+func newTransports(stream control.Stream) transports {
+	t := transports{url: "http://" + stream.Address + stream.Page.Path, text: stream.Page.Text}
+	for range cmp.Or(stream.Clients, usualClients) {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.Proxy = nil
 		dial := transport.DialContext

@@ -33,13 +33,13 @@ func TestGosTransportsKeepTheirConnections(t *testing.T) {
 			go s.serve(connection)
 		}
 	}()
-	clients := newTransports(listener.Addr().String(), control.Page{})
-	for range 10 * transportsPerZone {
+	clients := newTransports(control.Stream{Address: listener.Addr().String()})
+	for range 10 * usualClients {
 		if pod, err := clients.call(time.Now().Add(time.Minute)); pod != "web-1" || err != nil {
 			t.Fatal(pod, err)
 		}
 	}
-	if found := connections.Load(); found > transportsPerZone {
+	if found := connections.Load(); found > usualClients {
 		t.Errorf("%d connections", found)
 	}
 }
@@ -53,7 +53,7 @@ func TestAPageNeedsItsTextAndTheStatusOK(t *testing.T) {
 	}))
 	defer server.Close()
 	for path, isGood := range map[string]bool{"/?a-driver": true, "/?null": false, "/broken?a-driver": false} {
-		clients := newTransports(server.Listener.Addr().String(), control.Page{Path: path, Text: "driver"})
+		clients := newTransports(control.Stream{Address: server.Listener.Addr().String(), Page: control.Page{Path: path, Text: "driver"}})
 		if _, err := clients.call(time.Now().Add(time.Minute)); (err == nil) != isGood {
 			t.Errorf("%s has the error %v", path, err)
 		}

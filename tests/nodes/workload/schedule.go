@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"log"
 	"math"
 	"math/rand/v2"
@@ -18,6 +19,8 @@ type scheduler struct {
 	lock sync.Mutex
 	// records has an entry for each period of each Service.
 	records map[string][]*record
+	// replaced closes when the next schedule arrives.
+	replaced chan struct{}
 }
 
 // record collects the result of one period of one Service.
@@ -29,7 +32,7 @@ type record struct {
 }
 
 func startScheduler() {
-	s := &scheduler{records: map[string][]*record{}}
+	s := &scheduler{records: map[string][]*record{}, replaced: make(chan struct{})}
 	handle(control.SchedulePath, s.follow)
 	handle(control.ResultsPath, s.results)
 }
@@ -37,6 +40,8 @@ func startScheduler() {
 func (s *scheduler) follow(schedule control.Schedule) struct{} {
 	s.lock.Lock()
 	defer s.lock.Unlock()
+	close(s.replaced)
+	s.replaced = make(chan struct{})
 	for service, stream := range schedule.Streams {
 		var records []*record
 		for range stream.Rates {
@@ -45,7 +50,7 @@ func (s *scheduler) follow(schedule control.Schedule) struct{} {
 			records = append(records, r)
 		}
 		s.records[service] = records
-		go send(schedule, stream, records)
+		go send(schedule, stream, records, s.replaced)
 	}
 	return struct{}{}
 }
@@ -61,10 +66,10 @@ func (s *scheduler) results(period int) control.Results {
 	return results
 }
 
-func send(schedule control.Schedule, stream control.Stream, records []*record) {
+func send(schedule control.Schedule, stream control.Stream, records []*record, replaced <-chan struct{}) {
 	call := newPool(stream).call
 	if stream.UsesGoHTTP {
-		call = newTransports(stream.Address, stream.Page).call
+		call = newTransports(stream).call
 	}
 	if stream.Channels > 0 {
 		call = newChannels(stream).call
@@ -73,8 +78,12 @@ func send(schedule control.Schedule, stream control.Stream, records []*record) {
 		start := schedule.Start.Add(time.Duration(period) * control.Period)
 		for _, offset := range arrivals(schedule.Seed, period, stream.Rates[period]) {
 			due := start.Add(offset)
-			time.Sleep(time.Until(due))
-			r.pending.Go(func() { r.measure(call, due) })
+			select {
+			case <-replaced:
+				return
+			case <-time.After(time.Until(due)):
+			}
+			r.pending.Go(func() { r.measure(call, due, cmp.Or(stream.Timeout, control.Timeout)) })
 		}
 		r.pending.Done()
 	}
@@ -91,16 +100,16 @@ func arrivals(seed uint64, period int, rate float64) []time.Duration {
 }
 
 // measure sends one request. Its latency counts from the moment at which it was due, so a late client hides nothing.
-func (r *record) measure(call func(deadline time.Time) (string, error), due time.Time) {
+func (r *record) measure(call func(deadline time.Time) (string, error), due time.Time, timeout time.Duration) {
 	delay := time.Since(due)
-	pod, err := call(due.Add(control.Timeout))
+	pod, err := call(due.Add(timeout))
 	latency := time.Since(due)
 
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	r.result.Delay = max(r.result.Delay, delay)
 	switch {
-	case latency >= control.Timeout:
+	case latency >= timeout:
 		r.result.Timeouts++
 	case err != nil:
 		log.Print(err)

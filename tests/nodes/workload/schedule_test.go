@@ -42,9 +42,9 @@ func TestARequestEndsAsAnAnswerATimeoutOrAnError(t *testing.T) {
 	defer listener.Close()
 	connections := newPool(control.Stream{Address: listener.Addr().String()}).call
 	r := record{result: control.Result{Answers: map[string]int{}, Latencies: map[int]int{}, Messages: map[string]int{}}}
-	r.measure(connections, time.Now())
-	r.measure(connections, time.Now())
-	r.measure(connections, time.Now().Add(-control.Timeout))
+	r.measure(connections, time.Now(), control.Timeout)
+	r.measure(connections, time.Now(), control.Timeout)
+	r.measure(connections, time.Now().Add(-control.Timeout), control.Timeout)
 	if r.result.Answers["web-1"] != 1 || r.result.Errors != 1 || r.result.Timeouts != 1 || r.result.Delay < control.Timeout {
 		t.Errorf("%+v", r.result)
 	}

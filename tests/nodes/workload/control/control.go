@@ -16,7 +16,7 @@ const (
 	TargetsPath = "/targets"
 	// BytesPath returns the bytes that a client has received and sent since its start.
 	BytesPath = "/bytes"
-	// SchedulePath gives a client its Schedule, once.
+	// SchedulePath gives a client its Schedule. A second one ends the first, and uses new connections.
 	SchedulePath = "/schedule"
 	// ResultsPath takes the index of a period of the Schedule. It returns the Results when the last request has ended.
 	ResultsPath = "/results"

@@ -25,10 +25,14 @@ type Stream struct {
 	Lifetime time.Duration
 	// UsesGoHTTP leaves the connections to Go's default Transport. Lifetime then has no effect.
 	UsesGoHTTP bool
+	// Clients is the number of processes that UsesGoHTTP stands for, or 20 if it is 0.
+	Clients int
 	// Page is what UsesGoHTTP gets from a server other than the workload's own.
 	Page Page
 	// Channels replaces the pool with so many gRPC connections, unless it is 0.
 	Channels int
+	// Timeout replaces the constant of that name, unless it is 0.
+	Timeout time.Duration
 	// Rates has the requests a second in each period.
 	Rates []float64
 }

@@ -1,0 +1,79 @@
+package nodes
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"zonewise.dev/nodes/kube"
+	"zonewise.dev/nodes/workload/control"
+)
+
+// Each tier of podinfo calls the next. As in podinfo's own manifests, no probe is an httpGet. The
+// last tier answers late, so that each pod needs several connections at once.
+var (
+	first  = podinfo("first", `"--backend-url=http://${second}:9898/echo"`)
+	second = podinfo("second", `"--backend-url=http://${third}:9898/echo"`)
+	third  = podinfo("third", "--random-delay, --random-delay-unit=ms, --random-delay-min=100, --random-delay-max=300")
+	chain  = []tier{first, second, third}
+)
+
+// first puts the answer of second into a list, and second that of third, which is empty.
+var echo = entrance{
+	tier: first, from: rates{"zone-a": 40, "zone-b": 40, "zone-c": 40}, clients: manyClients,
+	page: control.Page{Path: "/echo", Text: `\"\"`},
+}
+
+func podinfo(name, args string) tier {
+	return tier{name: name, portName: "http", port: 9898, image: "podinfo", args: "--level=error, " + args}
+}
+
+func poolsStayInZoneAfterOneRolloutOfTheirClients(t *testing.T) {
+	// Each zone has pods of each tier, so PreferSameZone would keep all bytes in zone.
+	const leastInZone = 0.9
+	app := startApplication(t, slices.Concat(chain, hotrodTiers), echo, dispatch)
+	followTheFourSteps(t)
+	terminal := newTerminal(t)
+	for _, tier := range chain {
+		stateTheProtocol(t, terminal, tier.name)
+	}
+	// customer is nearly idle, so its start may last.
+	awaitStarts(t, first.name, second.name, third.name, frontend.name, route.name)
+	app.observe(t, "the start")
+
+	rollOut(t, second, first, frontend)
+	app.observe(t, "the rollouts")
+	app.restartClients(t)
+	app.observe(t, "the new clients")
+	time.Sleep(steadyTime)
+	counted := app.observe(t, "in the end").bytes
+	show(t, terminal, recommend+" -n shop")
+
+	for name, tiers := range map[string][]tier{"podinfo": chain, "HotROD": {frontend, customer, route}} {
+		own := byteCounts{}
+		for _, tier := range tiers {
+			own[tier.name] = counted[tier.name]
+			t.Logf("%s keeps %.1f %% of %d bytes in zone, with the hints %s, and the tuning %q", tier.name,
+				100*own[tier.name].inZone(), own[tier.name].all, kube.Hints(endpointsOf(t, tier.name)), storedTuning(t, tier.name))
+		}
+		share := own.total().inZone()
+		t.Logf("%s keeps %.1f %% of its HTTP bytes in zone", name, 100*share)
+		if share < leastInZone {
+			t.Errorf("%s is more than ten points from PreferSameZone", name)
+		}
+	}
+	check(t, hasHints(t, driver.name, unhinted))
+}
+
+// stateTheProtocol runs the line that recommend prints for a Service without a sign of HTTP/1.1.
+func stateTheProtocol(t *testing.T, terminal terminal, service string) {
+	t.Helper()
+	for _, command := range printedCommands(show(t, terminal, recommend+" shop/"+service)) {
+		if strings.Contains(command, "appProtocol") {
+			show(t, terminal, command)
+			return
+		}
+	}
+	t.Fatalf("recommend prints no line that states the protocol of %s", service)
+}
