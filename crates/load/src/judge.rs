@@ -3,6 +3,7 @@
 
 pub(super) mod baseline;
 pub(super) mod busy;
+pub(crate) mod flapping;
 mod full_pods;
 pub(crate) mod fullness;
 pub(super) mod hold_clock;

@@ -28,7 +28,6 @@ use self::handover::Handover;
 pub use self::needs::FALL_WINDOWS;
 use self::net::NetMemory;
 use self::opt_in::OptInMemory;
-pub use self::opt_in::spare_percent;
 use self::shared::Shared;
 use super::judge::reading::Reading;
 use super::sample::namespace::CachedService;
@@ -53,7 +52,6 @@ pub(super) struct Learner {
     /// Why the last update was proposed.
     pub last_cause: Option<ChangeCause>,
     /// The proposals that a slice may still get: from the last that was seen stored, or else the first, to the newest.
-    /// They lack the unanswered gain, which a replica of an earlier release removes.
     proposed: Option<RangeInclusive<StoredWeights>>,
     pub shared: Shared,
     mode: ModeMemory,
@@ -95,7 +93,7 @@ impl Learner {
     /// Called when the stored weights have changed. If this leader has not proposed them, its estimate continues from them as
     /// that of a new leader does. They can come from a restore, or from the last write of an earlier leader.
     pub(super) fn notice_weights(&mut self, service: &CachedService<'_>, window: usize) {
-        if let Some(stored) = &service.stored.clone().map(|it| it.with_unanswered(0))
+        if let Some(stored) = &service.stored
             && let Some(proposed) = &mut self.proposed
             && proposed.contains(stored)
         {
@@ -191,7 +189,7 @@ impl Learner {
         let mut estimate = shared.demand.clone();
         estimate.rebase(service);
         let update = match &mut self.mode {
-            ModeMemory::OptIn(it) => it.react(shared, reading, &estimate.shares())?,
+            ModeMemory::OptIn(it) => it.glance(shared, reading, &estimate.shares())?,
             ModeMemory::Net(it) => it.glance(shared, reading, &mut estimate)?,
         };
         shared.demand = estimate;
@@ -205,11 +203,6 @@ impl Learner {
         if service.net.is_some() != matches!(self.mode, ModeMemory::Net(_)) {
             self.mode = ModeMemory::new(service, reading.window);
         }
-    }
-
-    /// Whether the load has yet to follow the last step.
-    pub(super) fn awaits_effect(&self) -> bool {
-        matches!(&self.mode, ModeMemory::OptIn(it) if it.effect.wait().is_some())
     }
 
     fn present_stance(&self) -> Stance {
@@ -229,7 +222,7 @@ impl Learner {
         self.is_learned = update.is_learned;
         self.has_raised_threshold = service.is_raised_to_target(tuning);
         self.last_cause = Some(update.cause);
-        let newest = update.stored.clone().with_unanswered(0);
+        let newest = update.stored.clone();
         let oldest = match &self.proposed {
             Some(proposed) => proposed.start(),
             None => &newest,
@@ -249,8 +242,7 @@ impl Learner {
             ChangeCause::FixedSpread
             | ChangeCause::IdlePods
             | ChangeCause::Untested
-            | ChangeCause::ToOverlap
-            | ChangeCause::MeasureAgain => false,
+            | ChangeCause::ToOverlap => false,
             _ => tuning.spread > service.tuning().spread,
         };
         // The safety net has no other attempt at more traffic in zone, and a load near the target would repeat this one.
@@ -291,6 +283,8 @@ impl Learner {
         let since = earlier.map(|it| it.since).or(stored.written_at());
         let wait = if percent <= service.fixed_spread() {
             SpreadWait::Fixed
+        } else if reading.busy.cause_of_help == Some(ChangeCause::Flapping) {
+            SpreadWait::Flapping
         } else if reading.busy.is_busy() {
             SpreadWait::Busy
         } else if stored.tuning().is_start {

@@ -39,6 +39,8 @@ pub struct ServiceCpu {
     pub pods: Option<Utilization>,
     pub full_pod: Option<FullPod>,
     pub pinned_pods: Option<PinnedPods>,
+    /// The zone whose pods keep losing and regaining readiness.
+    pub flapping_zone: Option<Arc<str>>,
     pub net: Arc<NetReading>,
 }
 
@@ -49,6 +51,7 @@ pub struct Utilizations {
     pods: ByService<Utilization>,
     full_pods: ByService<FullPod>,
     pinned_pods: ByService<PinnedPods>,
+    flapping_zones: ByService<Arc<str>>,
     nets: ByService<Arc<NetReading>>,
 }
 
@@ -66,6 +69,7 @@ impl Utilizations {
             pods: self.get(service),
             full_pod: self.full_pods.pin().get(&name).cloned(),
             pinned_pods: self.pinned_pods.pin().get(&name).cloned(),
+            flapping_zone: self.flapping_zones.pin().get(&name).cloned(),
             net: self.net_reading(service),
         }
     }
@@ -83,6 +87,10 @@ impl Utilizations {
         replace(&self.pinned_pods, service, pods);
     }
 
+    pub fn set_flapping_zone(&self, service: &str, zone: Option<Arc<str>>) {
+        replace(&self.flapping_zones, service, zone);
+    }
+
     /// Empty unless the Service is measured.
     pub fn net_reading(&self, service: &str) -> Arc<NetReading> {
         let all = self.nets.pin();
@@ -96,15 +104,16 @@ impl Utilizations {
     /// Forgets all other Services.
     pub fn keep_only<'a>(&self, services: impl Iterator<Item = &'a str>) {
         let kept: HashSet<NameHash> = services.map(NameHash::of).collect();
-        self.pods.pin().retain(|service, _| kept.contains(service));
-        self.full_pods
-            .pin()
-            .retain(|service, _| kept.contains(service));
-        self.pinned_pods
-            .pin()
-            .retain(|service, _| kept.contains(service));
-        self.nets.pin().retain(|service, _| kept.contains(service));
+        retain(&self.pods, &kept);
+        retain(&self.full_pods, &kept);
+        retain(&self.pinned_pods, &kept);
+        retain(&self.flapping_zones, &kept);
+        retain(&self.nets, &kept);
     }
+}
+
+fn retain<T>(all: &ByService<T>, kept: &HashSet<NameHash>) {
+    all.pin().retain(|service, _| kept.contains(service));
 }
 
 fn replace<T>(all: &ByService<T>, service: &str, value: Option<T>) {

@@ -135,7 +135,7 @@ impl Tracker {
         // The fit would take pods that do no work for spare capacity, and so would advice that relies on it.
         if let Ok(fit) = &mut measurement
             && let Some(learner) = &self.learner
-            && (!learner.stance.follows_hints() || learner.awaits_effect())
+            && !learner.stance.follows_hints()
         {
             fit.reveals_demand = false;
         }
@@ -183,17 +183,23 @@ impl Tracker {
         Some((update.change, update.stored))
     }
 
-    /// Looks at the slices alone, which is cheap. Returns whether they call for a [`Self::glance`] at once: several pods have
-    /// just lost readiness, or new ones have become ready.
+    /// Looks at the slices alone, which is cheap. Returns whether they call for a [`Self::glance`]
+    /// at once: several pods have just lost readiness, or new ones have become ready.
     pub fn watch_pods(&mut self, cluster: &Cluster, name: &str, now: Timestamp) -> bool {
-        let was_watched = self.needs_glances();
-        if !was_watched && !self.pods.has_starting_pods {
+        let Some(state) = cluster.service(name) else {
             return false;
+        };
+        let was_watched = self.needs_glances();
+        let flaps = &mut self.busy.flaps;
+        if !flaps.has_seen(&state) {
+            let was_flapping = flaps.zone.is_some();
+            let snapshot = Snapshot::take(cluster, Some(name));
+            flaps.look(&snapshot, &self.pods, self.window);
+            if flaps.zone.is_some() && !was_flapping {
+                return self.needs_glances();
+            }
         }
-        if cluster
-            .service(name)
-            .is_none_or(|it| self.pods.has_seen(&it))
-        {
+        if (!was_watched && !self.pods.has_starting_pods) || self.pods.has_seen(&state) {
             return false;
         }
         let snapshot = Snapshot::take(cluster, Some(name));
@@ -236,6 +242,7 @@ impl Tracker {
         all.set(name, self.utilization());
         all.set_full_pod(name, self.full_pod().cloned());
         all.set_pinned_pods(name, self.pinned_pods().cloned());
+        all.set_flapping_zone(name, self.busy.flaps.zone.clone());
         all.set_net_reading(name, self.meter.reading.clone());
     }
 

@@ -105,7 +105,7 @@ fn each_form_of_the_annotations_opens_whole() {
             "need": tuning.need.map(Need::pods),
             "except": weights.spared_zone(),
             "start": tuning.is_start,
-            "test": tuning.is_test,
+            "test": tuning.is_first_step,
             "skip": weights.skip(),
             "net": weights.is_by_net(),
             "unanswered": weights.unanswered(),

@@ -6,6 +6,7 @@ mod capacity;
 pub mod changes;
 pub(super) mod freeze;
 mod options;
+pub mod pod_set;
 pub mod routed;
 mod service_state;
 mod update;

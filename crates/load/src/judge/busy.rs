@@ -4,21 +4,23 @@
 //!
 //! - one pod is busy in two samples in a row;
 //! - several are busy at 95 % in one sample;
-//! - a busy pod loses readiness; or
+//! - a busy pod loses readiness;
+//! - one zone's pods keep losing and regaining readiness, at any load (`flapping.rs`); or
 //! - several pods of one zone lose readiness in a loaded Service. Full pods often fail their probes before a sample shows them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Basis, Pressure, Utilization};
 use zonewise_hints::planner::counts::ROUNDING;
 
+use super::flapping::FlapWatch;
 use super::full_pods::FullPods;
 use super::fullness::{Assessment, ContainerId, PodUsage, SATURATED, assess};
 use super::lasting::WINDOWS;
 use super::need::{MeasuredNeed, SizedPods, ready_pods, settled};
-use super::overload_limit::fullest;
 use super::pod_shares::PodShares;
 use super::size::PodSize;
 use crate::sample::namespace::CachedService;
@@ -64,6 +66,7 @@ pub(crate) struct BusyWatch {
     /// A pod that has stayed full. It may be neither busy nor ready.
     pub full_pod: Option<Box<FullPod>>,
     full_pods: FullPods,
+    pub flaps: FlapWatch,
     /// Sorted.
     busy: Box<[BusyPod]>,
     spinning: Box<[ContainerId]>,
@@ -137,18 +140,19 @@ impl BusyWatch {
             self.zone_to_help = pod.zone;
         }
 
-        let mut fullness = self.utilization.and_then(|it| it.mean_fullness());
-        // Under the threshold for spare CPU, the mean says little about the pod that a surge fills.
-        if service.tuning().spare > 0 {
-            fullness = self.utilization.and_then(fullest);
-        }
+        let fullness = self.utilization.and_then(|it| it.mean_fullness());
         if !busy.is_empty() || fullness.is_some_and(|fullness| fullness > WATCHED) {
             self.loaded_in = Some(window);
         }
 
+        self.flaps.look(&service.snapshot, history, window);
         self.cause_of_help = None;
         if self.is_beyond_chance(&busy) {
             self.cause_of_help = Some(ChangeCause::Busy);
+        } else if let Some(zone) = &self.flaps.zone {
+            self.zone_to_help = service.snapshot.capacity().zone_number(NameHash::of(zone));
+            self.cause_of_help = Some(ChangeCause::Flapping);
+            self.fullest = None;
         } else if self.is_at_risk(history, window)
             && let Some(zone) = history.zone_with_losses(&service.snapshot)
         {
@@ -320,7 +324,9 @@ impl BusyWatch {
     /// Whether pods could fill up before the next window. That lasts for some windows, because the pods that remain look
     /// quiet while full ones fail their probes.
     pub(crate) fn is_at_risk(&self, history: &PodHistory, window: usize) -> bool {
-        self.is_warming_up(history) || self.loaded_in.is_some_and(|it| window - it <= WINDOWS)
+        self.is_warming_up(history)
+            || self.flaps.zone.is_some()
+            || self.loaded_in.is_some_and(|it| window - it <= WINDOWS)
     }
 
     /// The zone whose samples have just ended. Pods on nodes that can't be reached stay ready until Kubernetes notices.

@@ -29,8 +29,6 @@ const HEADROOM_UNKNOWN: f64 = 0.9;
 pub(crate) struct MeasuredNeed {
     /// It may be less than one.
     pub pods: f64,
-    /// The average pod's share of the CPU that it is sure of.
-    pub sure_share: f64,
     /// Whether the true need may be far higher, because pods are full or are starting.
     pub may_be_higher: bool,
     /// Whether the pods or their hints have changed since a sample began.
@@ -162,7 +160,6 @@ impl SizedPods<'_> {
         let has_pressure = self.assessment.is_some_and(Assessment::is_short_of_cpu);
         Some(MeasuredNeed {
             pods: of_target * float(service.ready_pods()),
-            sure_share: self.mean_share(|cpu| self.size.sure_share(cpu)),
             may_be_higher: has_full_thread || has_pressure || self.has_young_pods(),
             is_outdated: settled(pods).any(|cpu| Some(cpu.sample.from) < history.steady_since),
             has_full_thread,

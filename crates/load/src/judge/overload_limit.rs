@@ -36,7 +36,7 @@ impl OverloadLimit {
         let net = policy.net;
         let covered_pods = policy.cover.and(utilization);
         let mut planned = unless_busy(planned, configured, utilization);
-        if policy.is_in_test(snapshot) {
+        if policy.is_at_first_step(snapshot) {
             planned = allowing_first_step(planned, snapshot.tuning().spread);
         }
         Self::new(net, covered_pods, planned, configured)
@@ -46,7 +46,7 @@ impl OverloadLimit {
     pub(crate) fn in_loop(service: &CachedService<'_>, utilization: Option<Utilization>) -> Self {
         let configured = service.configured_threshold();
         let mut planned = unless_busy(service.threshold(), configured, utilization);
-        if service.is_in_test {
+        if service.is_at_first_step {
             planned = allowing_first_step(planned, service.tuning().spread);
         }
         Self::new(

@@ -10,6 +10,7 @@
 //! and those of calm pods need one. So a calm Service sees a change at once.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::RangeInclusive;
 
 use jiff::Timestamp;
 use zonewise_hints::cluster::parse::pod_id::PodId;
@@ -23,8 +24,10 @@ use crate::sample::routing::{Routing, float, mean};
 /// A mean is known well once its standard error is at most this.
 pub(super) const ERROR: f64 = 0.05;
 
-/// A cost outlasts its samples, so even calm pods take so many before a step.
-const LEAST_COST_SAMPLES: usize = 3;
+/// A step waits for so many samples under the present spread: the fewest for calm pods, and the
+/// most for noisy ones. A cost outlasts its samples, and pools take a while to follow new hints.
+const STEP_SAMPLES: RangeInclusive<usize> = 3..=5;
+
 const MOST_SAMPLES: usize = 30;
 
 /// Costs are wrong if they make the variance among peers so many times larger.
@@ -36,7 +39,7 @@ const DISPROVED: f64 = 4.0;
 pub(super) const CHANGE: f64 = 0.2;
 
 /// Noise explains so many of its standard deviations.
-pub(crate) const DEVIATIONS: f64 = 3.0;
+const DEVIATIONS: f64 = 3.0;
 
 /// Follows the pods of one Service.
 #[derive(Debug, Default)]
@@ -153,17 +156,8 @@ impl PodMeans {
         self.samples >= self.samples_for_noise()
     }
 
-    /// Whether equal hints have shown the cost of most pods.
-    pub fn has_costs(&self) -> bool {
-        let known = self
-            .pods
-            .iter()
-            .filter(|it| self.costs.contains_key(&it.pod));
-        2 * known.count() >= self.pods.len()
-    }
-
     /// The next samples replace the means. The costs and the noise stay.
-    pub fn restart(&mut self) {
+    fn restart(&mut self) {
         self.samples = 0;
         self.pods = Box::default();
     }
@@ -180,18 +174,19 @@ impl PodMeans {
 
     fn needed_samples(&self) -> usize {
         if self.spread == EVEN {
-            return self.samples_for_noise().max(LEAST_COST_SAMPLES);
+            return self.samples_for_noise().max(*STEP_SAMPLES.start());
         }
         self.samples_for_noise()
     }
 
     /// The samples that the next step waits for. Pods that keep changing must not stop it for ever.
     pub fn missing_samples(&self) -> usize {
-        let missing = self.needed_samples().saturating_sub(self.samples);
+        let (fewest, most) = STEP_SAMPLES.into_inner();
+        let needed = self.samples_for_noise().clamp(fewest, most);
         if self.spread == EVEN {
-            return missing;
+            return needed.saturating_sub(self.samples);
         }
-        missing.min(MOST_SAMPLES.saturating_sub(self.samples_of_spread))
+        needed.saturating_sub(self.samples_of_spread)
     }
 
     /// The standard error of a mean.
@@ -200,9 +195,13 @@ impl PodMeans {
         (self.noise / float(samples)).sqrt()
     }
 
-    /// Whether the noise makes even the costs take longer to measure.
-    pub fn is_noisy(&self) -> bool {
-        self.needed_samples() > LEAST_COST_SAMPLES
+    /// The overload that noise explains. Calm pods get no allowance. Their noise then causes a rare
+    /// change, but an allowance would leave them overloaded after a burst.
+    pub fn allowance(&self) -> f64 {
+        if self.samples_for_noise() <= *STEP_SAMPLES.start() {
+            return 0.0;
+        }
+        DEVIATIONS * self.error()
     }
 
     /// The mean of each sampled pod, in the order of `routing.pods`.
@@ -304,7 +303,7 @@ impl Mean {
 }
 
 /// The variance of the `loads` of pods with the same hints; `None` if no two have the same.
-pub(super) fn variance_among_peers(routing: &Routing, loads: &[Option<f64>]) -> Option<f64> {
+fn variance_among_peers(routing: &Routing, loads: &[Option<f64>]) -> Option<f64> {
     let mut squares = 0.0;
     let mut freedom = 0;
     for peers in routing.by_peers(loads) {

@@ -24,8 +24,7 @@ pub(crate) struct Reading<'a> {
     pub pods: &'a PodHistory,
     /// Only an opt-in knows it.
     pub weakest: Option<Weakest>,
-    /// The pods' traffic if their suspected costs are true, and a test has its whole effect. Only
-    /// an opt-in knows it.
+    /// The pods' traffic if their suspected costs are true. Only an opt-in knows it.
     pub doubted_loads: Option<&'a PodLoads<'a>>,
 }
 

@@ -40,9 +40,6 @@ pub struct PodCpu<'a> {
     size: Size,
     /// What its busiest container uses.
     pub largest: f64,
-    /// Its share of the CPU that it is sure of. It is infinite if the app has neither a request
-    /// nor a limit.
-    sure_share: f64,
 }
 
 #[derive(Clone, Copy)]
@@ -72,24 +69,19 @@ impl<'a> PodCpu<'a> {
                 usages: vec![Usage::of_pod(sample.load, cores, Basis::Annotation)],
                 size: Size::Annotated(cores),
                 largest,
-                sure_share: sample.load / cores,
             });
         }
 
         let resources = service.samples().resources(sample)?;
-        let mut usages = resources.usages(sample.load, containers());
-        let mut sure_share = f64::INFINITY;
-        if usages.iter().any(|it| it.cores >= largest) {
-            sure_share = usages.iter().map(Usage::share).fold(0.0, f64::max);
-        }
-        if !service.has_cpu_target() {
-            usages = resources.usages_or_guesses(sample.load, containers());
-        }
+        let mut usages = if service.has_cpu_target() {
+            resources.usages(sample.load, containers())
+        } else {
+            resources.usages_or_guesses(sample.load, containers())
+        };
         if let Some(cores) = service.snapshot.cores_of_node(endpoint) {
             for usage in &mut usages {
                 usage.cap_at_node(cores);
             }
-            sure_share = sure_share.max(largest / cores);
         }
         let size = Size::Read {
             request: resources.request_beside_sidecars(app.map(|(name, _)| name)),
@@ -104,7 +96,6 @@ impl<'a> PodCpu<'a> {
             usages,
             size,
             largest,
-            sure_share,
         })
     }
 }
@@ -171,11 +162,6 @@ impl PodSize {
             },
         };
         (cpu.sample.load / cores).max(self.share_of_thread(cpu))
-    }
-
-    /// The pod's share of its limits, or else of its requests. A guess can only raise it.
-    pub fn sure_share(&self, cpu: &PodCpu<'_>) -> f64 {
-        cpu.sure_share.max(self.share_of_thread(cpu))
     }
 
     /// A container that is pinned at one core while its peers have headroom counts as full,

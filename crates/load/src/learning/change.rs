@@ -10,7 +10,6 @@ use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::zone_weights::ZoneWeights;
 
 use super::prediction::Prediction;
-use super::spread::WIDEST;
 use crate::judge::net_meter::fit;
 use crate::sample::measurement::{MARGIN, PodLoads};
 use crate::sample::namespace::CachedService;
@@ -87,9 +86,9 @@ impl<'a> Comparison<'a> {
         narrowed
     }
 
-    /// With the uneven hints of a test.
-    pub(crate) fn with_test(mut self) -> Self {
-        self.tuning.is_test = true;
+    /// With the uneven hints of the first step.
+    pub(crate) fn with_first_step(mut self) -> Self {
+        self.tuning.is_first_step = true;
         self
     }
 
@@ -98,7 +97,7 @@ impl<'a> Comparison<'a> {
         self
     }
 
-    /// With the highest threshold that the spare CPU allows. It counts only beside a need.
+    /// With the limit up to which the need raises the threshold. It counts only beside one.
     pub(crate) fn with_spare(mut self, percent: u8) -> Self {
         if self.tuning.need.is_some() {
             self.tuning.spare = percent;
@@ -376,19 +375,6 @@ pub(super) fn same_weights(
         stored,
         cause,
     }
-}
-
-/// The update to the widest spread, with the present weights. It ends a test.
-pub(super) fn equal_hints(
-    service: &CachedService<'_>,
-    cause: ChangeCause,
-) -> Option<WeightsUpdate> {
-    let tuning = Tuning {
-        spread: WIDEST,
-        is_test: false,
-        ..service.tuning()
-    };
-    Comparison::new(service, &service.present).lend(tuning, cause)
 }
 
 /// Whether an overload by the estimate is so small that the guess of the idle CPU alone can cause it.

@@ -13,16 +13,11 @@ use crate::state::cause::ChangeCause;
 /// A move is due after so many windows. That outlasts a failed read, and a rolling upgrade.
 const PATIENCE: usize = 3;
 
-/// A mark that is lost shows a replica that knows only Overlap. The next try waits so many windows.
-const RETRY: usize = 30;
-
 /// What the leader remembers. A new safe start must not reset it, so the `Learner` does not own it.
 #[derive(Debug, Default)]
 pub(crate) struct Handover {
     /// The move that is called for, and the first window in a row in which it was.
     wanted: Option<(Move, usize)>,
-    /// The last window in which the slices had the net's mark, or were about to get it.
-    marked_in: Option<usize>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,10 +36,6 @@ impl Handover {
             *self = Self::default();
             return None;
         }
-        if !lacks_mark(service) {
-            self.marked_in = Some(window);
-        }
-
         let Some(wanted) = wanted_move(reading) else {
             self.wanted = None;
             return None;
@@ -55,22 +46,12 @@ impl Handover {
         if !is_free || window - since < PATIENCE {
             return None;
         }
-        if wanted == Move::ToNet && self.marked_in.is_some_and(|it| window - it < RETRY) {
-            return None;
-        }
         self.wanted = None;
         match wanted {
-            Move::ToNet => {
-                self.marked_in = Some(window);
-                to_net(service)
-            }
+            Move::ToNet => to_net(service),
             Move::ToOverlap => {
-                self.marked_in = None;
-                Some(same_weights(
-                    service,
-                    renewed(service)?,
-                    ChangeCause::ToOverlap,
-                ))
+                let unmarked = renewed(service)?;
+                Some(same_weights(service, unmarked, ChangeCause::ToOverlap))
             }
         }
     }

@@ -6,7 +6,6 @@ use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 
 use super::change::{Comparison, WeightsUpdate};
-use super::safe_step::cause_to_undo_test;
 use super::shared::Shared;
 use super::{Reading, spread};
 use crate::judge::fullness::would_be_busy;
@@ -104,24 +103,13 @@ impl Shared {
             return Some((lending(None), ChangeCause::LendAgain));
         }
 
-        if service.is_in_test
-            && let Some(cause) = cause_to_undo_test(reading)
-        {
-            let tuning = Tuning {
-                is_start: present.is_start,
-                need: present.need,
-                ..widest(None)
-            };
-            return Some((tuning, cause));
-        }
-
         // The loop stores a fixed spread as its own, so that it narrows in steps once the user lowers it.
         let is_measured = reading.pod_loads.is_some() || reading.busy.utilization.is_some();
         if fixed > present.spread && is_measured && !self.response.is_paused() {
             let tuning = Tuning {
                 spread: fixed,
                 is_start: false,
-                is_test: false,
+                is_first_step: false,
                 ..present
             };
             return Some((tuning, ChangeCause::FixedSpread));

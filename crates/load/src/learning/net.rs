@@ -35,7 +35,6 @@ use super::safe_step::makes_pods_nearly_busy;
 use super::shared::{Evidence, Shared};
 use super::spread::{self, LONGEST_OUTAGE};
 use crate::judge::fullness::NEARLY_BUSY;
-use crate::judge::response::effect::EffectWatch;
 use crate::judge::response::lag::Response;
 use crate::judge::response::zones::find_lag;
 use crate::sample::measurement::PodLoads;
@@ -162,7 +161,7 @@ impl NetMemory {
         shared.demand.rebase(service);
 
         if let Evidence::Measured(pod_loads) = evidence {
-            shared.check_response(pod_loads, reading, &EffectWatch::default());
+            shared.check_response(pod_loads, reading, None);
             remember_broken_pods(shared, service, pod_loads);
         }
         if let Some(update) = self.pause(shared, service) {

@@ -3,7 +3,7 @@
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks
 //! their result, and can also happen between two windows (`help.rs`). If nothing else changes, the
 //! Service may keep more traffic in its zone again (`tuning`, `need`), if that is safe
-//! (`safe_step.rs`). All but help waits for evidence (`idle`, `outage`, `effect.rs`).
+//! (`safe_step.rs`). All but help waits for evidence (`idle`, `outage`).
 
 mod confirm;
 mod idle;
@@ -11,7 +11,6 @@ mod idle_peers;
 mod need;
 mod outage;
 mod room;
-mod spare;
 mod start;
 mod tuning;
 mod unanswered;
@@ -21,8 +20,6 @@ mod weights;
 use self::idle::IdleWatch;
 use self::idle_peers::IdlePeerWatch;
 use self::outage::OutageWatch;
-use self::spare::SpareWatch;
-pub use self::spare::spare_percent;
 use self::start::StartWatch;
 use self::unanswered::UnansweredGain;
 use self::unused::UnusedPods;
@@ -31,10 +28,8 @@ use super::Reading;
 use super::change::{Review, WeightsUpdate};
 use super::shared::Shared;
 use super::spread::WIDEST;
-use crate::judge::baseline::Baseline;
 use crate::judge::pod_means::PodMeans;
-use crate::judge::response::effect::{EffectWatch, complete_test};
-use crate::judge::response::step::Step;
+use crate::judge::response::first_weights::LoadBefore;
 use crate::judge::weakness::WeaknessWatch;
 use crate::sample::namespace::CachedService;
 use crate::state::spread::SpreadWait;
@@ -48,7 +43,8 @@ pub(super) struct OptInMemory {
     is_dropping: bool,
     means: PodMeans,
     weakness: WeaknessWatch,
-    pub effect: EffectWatch,
+    /// Set until the load has followed the first weights.
+    before_weights: Option<Box<LoadBefore>>,
     unanswered: UnansweredGain,
     idle: IdleWatch,
     idle_peers: IdlePeerWatch,
@@ -56,7 +52,6 @@ pub(super) struct OptInMemory {
     /// Whether each zone has used all pods ever since a start began. Help can end the start itself.
     was_never_narrowed: bool,
     outage: OutageWatch,
-    spare: SpareWatch,
     pub start: StartWatch,
 }
 
@@ -67,14 +62,13 @@ impl OptInMemory {
             is_dropping: false,
             means: PodMeans::default(),
             weakness: WeaknessWatch::default(),
-            effect: EffectWatch::default(),
-            unanswered: UnansweredGain::new(service),
+            before_weights: None,
+            unanswered: UnansweredGain::default(),
             idle: IdleWatch::new(service, window),
             idle_peers: IdlePeerWatch::default(),
             unused: UnusedPods::default(),
             was_never_narrowed: service.tuning().is_before_first_step(),
             outage: OutageWatch::default(),
-            spare: SpareWatch::new(window),
             start: StartWatch::new(window),
         }
     }
@@ -95,24 +89,14 @@ impl OptInMemory {
         self.was_never_narrowed |= service.tuning().is_before_first_step();
         self.was_never_narrowed &= service.tuning().spread == WIDEST;
         self.outage.observe(reading);
-        self.effect.follow_steps(service);
         if self.idle.wait().is_none() {
             self.means.observe(reading);
             self.weakness.observe(reading, &self.means);
-            if self.effect.observe(reading, &mut self.means) {
-                // Kept connections follow a step long after it, and that is no fall of a zone.
-                shared.baseline = Baseline::new(reading.window);
-            }
         }
         let steady = reading.pod_loads.map(|it| self.means.steady(it));
-        let mut doubted = reading
+        let doubted = reading
             .pod_loads
             .map(|it| self.weakness.loads_if_slow(it, &self.means));
-        if service.is_in_test
-            && let Some(loads) = &mut doubted
-        {
-            complete_test(service, loads);
-        }
         let reading = Reading {
             pod_loads: steady.as_ref(),
             doubted_loads: doubted.as_ref(),
@@ -141,55 +125,45 @@ impl OptInMemory {
             review = Ok(Some(spread));
         } else if !has_update {
             match self.narrow(shared, reading) {
-                Ok(Some(step)) => {
-                    if let Some(before) = self.load_before_change(shared, reading) {
-                        self.effect.note_step(before);
-                    }
-                    review = Ok(Some(step));
-                }
-                Ok(None) => review = Ok(need::grow(shared, &self.spare, reading)),
+                Ok(Some(step)) => review = Ok(Some(step)),
+                Ok(None) => review = Ok(need::grow(shared, reading)),
                 Err(reason) => wait = Some(reason),
             }
         }
         let demand = shared.demand.shares();
-        let review = review.map(|it| self.unanswered.store(it, &self.effect, service, &demand));
+        let review = review.map(|update| match update {
+            Some(update) => Some(self.unanswered.add_to(update, service, &demand)),
+            None => self.unanswered.count(service),
+        });
         (review, wait)
     }
 
-    /// What can't wait. `estimate` has each zone's share.
-    pub(super) fn react(
+    /// A sample between two windows. `estimate` has each zone's share.
+    pub(super) fn glance(
         &mut self,
         shared: &mut Shared,
         mut reading: Reading<'_>,
         estimate: &[f64],
     ) -> Option<WeightsUpdate> {
         reading.weakest = self.weakness.weakest;
-        self.spare.observe(reading, self.effect.follows_late);
-        let shrink = |shared: &Shared, reading: Reading<'_>, demand: &[f64]| {
-            need::shrink(shared, &self.spare, reading, demand)
-        };
+        let update = self.react(shared, reading, estimate)?;
+        Some(self.unanswered.add_to(update, reading.service, estimate))
+    }
+
+    /// What can't wait.
+    fn react(
+        &mut self,
+        shared: &mut Shared,
+        reading: Reading<'_>,
+        estimate: &[f64],
+    ) -> Option<WeightsUpdate> {
         // Full pods understate the need, so a spread ends it, and the configured threshold applies.
-        let mut update = shared.react(reading, estimate, None, shrink)?;
+        let update = shared.react(reading, estimate, None, need::shrink)?;
         let widens = update.stored.tuning().spread > reading.service.tuning().spread;
         if update.cause.is_help() || widens {
             self.is_dropping = false;
         }
-        // A write between two windows must not make the reports count an unanswered gain.
-        if !widens {
-            let points = reading.service.snapshot.unanswered();
-            update.stored = update.stored.with_unanswered(points);
-        }
         Some(update)
-    }
-
-    /// What the effect of a change in this window is measured against.
-    fn load_before_change(&self, shared: &Shared, reading: Reading<'_>) -> Option<Box<Step>> {
-        let pod_loads = reading.pod_loads?;
-        Some(Box::new(Step {
-            routing: pod_loads.routing.clone(),
-            loads: self.means.means(pod_loads),
-            demand: shared.demand.shares(),
-        }))
     }
 
     /// Returns to the starting weights, whatever holds them.
@@ -200,12 +174,7 @@ impl OptInMemory {
 
     pub(super) fn forget(&mut self, shared: &mut Shared) {
         shared.demand.forget();
-        self.effect.before_weights = None;
+        self.before_weights = None;
         self.streak = Streak::default();
-    }
-
-    /// Why the last samples say nothing about the demand.
-    fn wait_for_evidence(&self) -> Option<SpreadWait> {
-        self.idle.wait().or(self.effect.wait())
     }
 }

@@ -11,18 +11,16 @@
 //! pods, which all clients would take to 86 %. Four would be at 108 %.
 
 use zonewise_hints::cluster::metadata::need::RESERVE;
-use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Snapshot;
 
 use super::Reading;
 use super::change::{Comparison, WeightsUpdate};
 use super::prediction::Prediction;
-use crate::judge::fullness::{SATURATED, step_overload, would_be_busy, would_be_nearly_busy};
+use crate::judge::fullness::{step_overload, would_be_busy, would_be_nearly_busy};
 use crate::sample::fitting::FittingDemands;
 use crate::sample::measurement::MARGIN;
 use crate::sample::namespace::CachedService;
 use crate::sample::routing::float;
-use crate::state::cause::ChangeCause;
 
 /// Whether the `update` is safe. `estimate` has each zone's share.
 pub(super) fn is_safe(estimate: &[f64], update: &WeightsUpdate, reading: Reading<'_>) -> bool {
@@ -56,24 +54,6 @@ fn overload_of_hints(snapshot: &Snapshot<'_>, estimate: &[f64], reading: Reading
         worst_under(snapshot, estimate, &fitting)
     };
     step_overload(worst(0.0), worst(MARGIN))
-}
-
-/// Why a test must give way to equal hints: it has become even, or could nearly fill a pod. The
-/// load can grow for days before the connections follow, and then they all follow at once.
-pub(super) fn cause_to_undo_test(reading: Reading<'_>) -> Option<ChangeCause> {
-    let service = reading.service;
-    // Other pods can leave the spread of a test no room. Its next step is then another test.
-    if reading.pod_loads.is_some_and(|it| it.peers.len() == 1) {
-        return Some(ChangeCause::EvenStep);
-    }
-    let fitting = FittingDemands::new(&service.present, None, 0.0);
-    let overload = worst_under(&service.snapshot, &service.present, &fitting);
-    // At the limit under which the test began, noise would soon end it.
-    let weakest = weakest_fullness(reading)? * BUSY / SATURATED;
-    if !would_be_busy(weakest, overload) {
-        return None;
-    }
-    Some(ChangeCause::NoSpareCpu)
 }
 
 /// The highest overload that a `fitting` demand causes under the hints in `snapshot`.

@@ -9,7 +9,7 @@ use super::spread::Patience;
 use crate::judge::baseline::Baseline;
 use crate::judge::hold_clock::HoldClock;
 use crate::judge::lasting::WINDOWS;
-use crate::judge::response::effect::EffectWatch;
+use crate::judge::response::first_weights::LoadBefore;
 use crate::judge::response::lag::{Circumstances, NO_WORK, Response};
 use crate::judge::response::zones;
 use crate::sample::measurement::PodLoads;
@@ -140,20 +140,23 @@ impl Shared {
         self.baseline.hold(service.now)
     }
 
-    /// Counts a measured window toward a pause. Only an opt-in watches the `effect` of its changes.
+    /// Counts a measured window toward a pause. Only an opt-in knows the load `before` its first
+    /// weights.
     pub(super) fn check_response(
         &mut self,
         pod_loads: &PodLoads<'_>,
         reading: Reading<'_>,
-        effect: &EffectWatch,
+        before: Option<&LoadBefore>,
     ) {
         let service = reading.service;
         if let Response::Paused { .. } | Response::Unlent { .. } = self.response {
             return;
         }
         let mut lag = None;
-        if service.is_learned() {
-            lag = effect.find_lag(service, pod_loads);
+        if let Some(before) = before
+            && service.is_learned()
+        {
+            lag = before.find_lag(service, pod_loads);
         }
         let Some(lag) = lag.or_else(|| zones::find_lag(service, pod_loads)) else {
             self.response.add_success();
@@ -164,10 +167,8 @@ impl Shared {
         let pods_work = lag.remaining >= NO_WORK;
         let has_fallen_to_idle = self.baseline.idle_zone() == Some(&*lag.zone);
         // Only pods that may be broken are worth giving up tested weights for the nodes' guess.
-        let may_be_broken = !pods_work && (has_fallen_to_idle || effect.wait().is_none());
-        let is_tested =
-            service.net.is_none() && service.is_learned() && effect.before_weights.is_none();
-        let keeps_weights = is_tested && !service.has_given_weights() && !may_be_broken;
+        let is_tested = service.net.is_none() && service.is_learned() && before.is_none();
+        let keeps_weights = is_tested && !service.has_given_weights() && pods_work;
         let now = Circumstances {
             window: reading.window,
             has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
@@ -185,7 +186,7 @@ impl Shared {
         // spread, only a pause takes traffic from pods that have stopped working.
         let have_stopped = !pods_work && (has_fallen_to_idle || service.net.is_some());
         // The load has never followed the first weights, so it shows what the starting weights do.
-        let changes_no_load = effect.before_weights.is_some() && !self.patience.follows_help();
+        let changes_no_load = before.is_some() && !self.patience.follows_help();
         if (now.has_spread || !(have_stopped || changes_no_load)) && self.response.is_paused() {
             let demand = self.demand.shares();
             let comparison = Comparison::new(service, &demand);

@@ -5,10 +5,8 @@
 //! 65 % of the pods, no demand loads a pod above 1 / 0.65 times the average.
 //!
 //! Example: six pods, of which those of one zone are busy. Each zone gets all six at once. After three calm samples it has
-//! five in an uneven *test*, then at least four, and then at least three. Then the usual plan
-//! returns. Once the load has followed a step (`effect.rs`), it shows the demand for the next. If
-//! the starting weights would do, they return at once. Pods that lack the headroom for a step
-//! (`safe_step.rs`) take a smaller one, or none.
+//! five, in a *first step* whose load shows the demand. Three samples later, the usual plan returns.
+//! Pods that lack the headroom for that (`safe_step.rs`) take a smaller step, or none.
 //!
 //! If the same zone's pods are busy again after a step, that is a *relapse*. The first step then waits ten windows, and twice
 //! as long after each further relapse. If only other pods are busy, the clients have moved. That is no relapse the first time,
@@ -27,13 +25,9 @@ pub(crate) const NARROWEST: u8 = 50;
 /// The steps from the widest spread to none.
 pub const STEPS: [u8; 3] = [65, NARROWEST, 0];
 
-/// The spreads of a test, in the order in which they are tried. The first keeps the default
+/// The spreads of the first step, in the order in which they are tried. The first keeps the default
 /// threshold. Hot pods need a wider one, and fewer than six a narrower one.
-pub const TESTS: [u8; 7] = [83, 90, 95, 80, 75, 65, NARROWEST];
-
-/// A test begins only if the pods can bear this much more than its overload. Chance would otherwise
-/// make them busy, or end the test.
-pub const TEST_RESERVE: f64 = 0.025;
+pub const FIRST_STEPS: [u8; 7] = [83, 90, 95, 80, 75, 65, NARROWEST];
 
 /// The distance between the smaller steps.
 const SMALL_STEP: u8 = 5;
@@ -109,7 +103,7 @@ impl Patience {
             self.tried_in = None;
         }
         match cause {
-            ChangeCause::Busy | ChangeCause::Unready => {
+            _ if cause.is_help() => {
                 self.helped_zone = busy.zone_to_help;
                 self.has_moved |= self.tried_in.is_some();
                 self.tried_in = None;

@@ -15,7 +15,7 @@ use zonewise_hints::planner::zone_weights::ZoneWeights;
 use super::estimator::{Peers, Prior, estimate};
 use super::outliers;
 use super::routing::{Routing, mean};
-use super::shares::{normalize, suggested_weights};
+use super::shares::suggested_weights;
 use super::silence::Silence;
 
 /// A window is overloaded if it exceeds the threshold by more than this.
@@ -115,12 +115,6 @@ pub struct PodLoads<'a> {
 }
 
 impl PodLoads<'_> {
-    /// The zones' shares that explain the load of the peers. `shares` settle what that leaves open.
-    pub(crate) fn shares_near(&self, shares: &[f64]) -> Vec<f64> {
-        let strength = PRIOR_STRENGTH;
-        normalize(estimate(self.routing, &self.peers, Prior { shares, strength }).into_iter())
-    }
-
     /// Treats this pod as an outlier. Without peers, it counts like the other pods of the Service.
     pub(crate) fn leave_out(&mut self, id: PodId) {
         let mut loads = self.by_pod.clone();

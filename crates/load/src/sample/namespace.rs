@@ -71,7 +71,7 @@ pub struct CachedService<'a> {
     /// Whether the net may replace the Overlap of its Namespace, or has.
     pub allows_handover: bool,
     /// Whether its hints are those of the first step from equal hints.
-    pub is_in_test: bool,
+    pub is_at_first_step: bool,
     /// Whether the statement of several threads applies. The leader lifts one that looks false.
     pub states_threads: bool,
 }
@@ -108,10 +108,7 @@ impl<'a> NamespaceLoad<'a> {
             return Err(Silence::Rollout);
         }
         let history = PodHistory::default();
-        let mut fit = service.pod_loads(moment.steady_since, &history)?.fit;
-        // The loop ends a test once the load has followed the hints.
-        fit.reveals_demand &= !service.is_in_test;
-        Ok(fit)
+        Ok(service.pod_loads(moment.steady_since, &history)?.fit)
     }
 
     pub fn service(&'a self, name: &'a str, now: Timestamp) -> CachedService<'a> {
@@ -145,7 +142,7 @@ impl<'a> NamespaceLoad<'a> {
             load: self,
             net,
             allows_handover: policy.allows_handover,
-            is_in_test: policy.is_in_test(&snapshot),
+            is_at_first_step: policy.is_at_first_step(&snapshot),
             states_threads: snapshot.states_threads(),
             name,
             now,
@@ -416,9 +413,10 @@ impl<'a> CachedService<'a> {
         tuning
     }
 
-    /// Whether this `tuning` raises the threshold, or may after a change of the pods.
+    /// Whether this `tuning` raises the threshold.
     pub(crate) fn is_raised_by(&self, tuning: Tuning) -> bool {
-        tuning.spare > 0 || self.is_raised_to_target(tuning)
+        self.is_raised_to_target(tuning)
+            || self.threshold_with(tuning.need, tuning.spare) > self.configured_threshold()
     }
 
     /// The same, if a CPU target or the safety net is the cause.

@@ -147,6 +147,11 @@ impl PodHistory {
         self.seen.as_ptr() == Arc::as_ptr(state)
     }
 
+    pub(crate) fn has_been_ready(&self, pod: PodId) -> bool {
+        let known = self.known.as_deref().unwrap_or_default();
+        known.binary_search_by_key(&pod, |(id, _)| *id).is_ok()
+    }
+
     pub(crate) fn is_young(&self, pod: PodId) -> bool {
         self.young.contains_key(&pod)
     }

@@ -34,6 +34,8 @@ pub enum ChangeCause {
     Unmeasured,
     /// Several pods of one zone have lost readiness under load.
     Unready,
+    /// The pods of one zone keep losing and regaining readiness.
+    Flapping,
     /// A spread stops lending the pods of one zone, because they do no work.
     IdlePods,
     /// The reason not to lend them has ended.
@@ -46,7 +48,7 @@ pub enum ChangeCause {
     TooFewPods,
     /// The need is stored, under the safety net with the demand, and no hint changes.
     Measured,
-    /// The gain of the last step begins or ceases to count as unanswered, and no hint changes.
+    /// Reports begin to count the gain of the hints, and no hint changes.
     Answer,
     /// The spread of a safe start narrows.
     Start,
@@ -54,12 +56,8 @@ pub enum ChangeCause {
     NoTraffic,
     /// The weights end, because the Service has no endpoints.
     NoPods,
-    /// The first step from equal hints is undone, because it has become even.
-    EvenStep,
-    /// The spread widens for the first step, which a fixed spread or `zone-weights` had replaced.
+    /// A safe start begins, because `zone-weights` were removed.
     Untested,
-    /// The spread widens, because the leader lacks the measurements that its steps need.
-    MeasureAgain,
     /// The safety net takes a Service with `PreferSameZone` over from its Namespace's Overlap.
     ToNet,
     /// Overlap takes it back, because the pods' CPU capacity is unknown.
@@ -80,9 +78,9 @@ impl ChangeCause {
         )
     }
 
-    /// Whether the change spreads the traffic for pods that are short of CPU.
+    /// Whether the change spreads the traffic for pods that are overloaded.
     pub fn is_help(self) -> bool {
-        matches!(self, Self::Busy | Self::Unready)
+        matches!(self, Self::Busy | Self::Unready | Self::Flapping)
     }
 
     /// Whether a change with this cause and these tunings takes load off a pod. The others can wait, because they only keep
@@ -91,6 +89,7 @@ impl ChangeCause {
         match self {
             Self::Busy
             | Self::Unready
+            | Self::Flapping
             | Self::Overload
             | Self::TooFewPods
             | Self::NewStart
@@ -120,17 +119,16 @@ impl fmt::Display for ChangeCause {
             Self::NoSpareCpu => "the pods lack the spare CPU for so uneven a load",
             Self::Unmeasured => "the load is not measured",
             Self::Unready => "several pods of one zone lost readiness under load",
+            Self::Flapping => "the pods of one zone kept losing and regaining readiness",
             Self::IdlePods => "the pods of one zone do no work",
             Self::LendAgain => "the pods that were not lent may work again",
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
             Self::Measured => "the traffic was measured against the pods' CPU",
-            Self::Answer => "reports count the last step only once the load has followed it",
+            Self::Answer => "half of the pods were replaced, so reports count the gain of the hints",
             Self::Start => "the load of the starting Service was measured",
             Self::NoTraffic => "the pods are idle, so nothing shows where the clients are",
-            Self::EvenStep => "the first step of the spread does not suit the present pods",
-            Self::Untested => "the fixed spread was lowered or the zone-weights were removed, so the load must first show where the clients are",
-            Self::MeasureAgain => "the pods or zonewise's leader changed between two steps, so the pods must be measured again",
+            Self::Untested => "the zone-weights were removed, so the load must first show where the clients are",
             Self::ToNet => "the Service has PreferSameZone, so the safety net replaces the Overlap of its Namespace",
             Self::ToOverlap => "the pods' CPU capacity is unknown, so the Overlap of the Namespace replaces the safety net",
             Self::NoPods => "the Service has no pods",

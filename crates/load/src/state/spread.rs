@@ -23,6 +23,8 @@ pub struct SpreadState {
 pub enum SpreadWait {
     /// Pods are busy.
     Busy,
+    /// The pods of one zone keep losing and regaining readiness.
+    Flapping,
     /// The next step needs so many more calm windows.
     Calm(usize),
     /// The load has not followed the hints.
@@ -51,24 +53,8 @@ pub enum SpreadWait {
     Traffic,
     /// The next step needs so many more samples.
     Samples(usize),
-    /// No sample has shown yet that the load has followed the last step.
-    Effect,
-    /// That has lasted for 15 windows with traffic.
-    NoEffect,
-    /// Samples show an effect of the last step, and have given this percentage of the evidence.
-    Evidence(u8),
-    /// The same after 15 windows, for pods whose noise explains the long wait.
-    Noisy(u8),
     /// The next step would be safe without the pod of this name, which is slow or small.
     WeakPod(Box<str>),
-}
-
-/// What a command says about a long first step. One sample can't tell its causes apart.
-pub fn no_effect_message() -> String {
-    format!(
-        "The spread stays. If the pods' load is noisy, the loop may just need more time, and `explain --live` says so. Otherwise, {}.",
-        SpreadWait::NoEffect
-    )
 }
 
 impl fmt::Display for SpreadWait {
@@ -76,6 +62,9 @@ impl fmt::Display for SpreadWait {
         match self {
             Self::Busy => f.write_str(
                 "pods are busy; it narrows once they have headroom, which can need new connections or more pods",
+            ),
+            Self::Flapping => f.write_str(
+                "the pods of one zone kept losing and regaining readiness; it narrows once they stay ready",
             ),
             Self::Calm(windows) => {
                 let windows = words::count(*windows, "more calm window");
@@ -116,23 +105,11 @@ impl fmt::Display for SpreadWait {
                 let samples = words::count(*samples, "more sample");
                 write!(f, "it narrows in steps; the next waits for {samples} of pods that have warmed up")
             }
-            Self::Effect => f.write_str("it narrows once samples show that the load has followed the last step"),
-            Self::Evidence(percent) => write!(
-                f,
-                "it narrows once samples show that the load has followed the last step; they have given {percent}% of that evidence"
-            ),
-            Self::Noisy(percent) => write!(
-                f,
-                "the pods' load is noisy, so the loop needs more time to see whether it follows the hints; samples have given {percent}% of the evidence"
-            ),
-            Self::NoEffect => f.write_str(
-                "no sample has shown that the load follows the hints, probably because clients keep their connections, traffic bypasses the hints, little of the CPU use comes from traffic, or the pods are few or differ in speed; unless traffic bypasses the hints, limit the age of connections, or name the callers in zonewise.dev/callers",
-            ),
             Self::IdlePods => f.write_str(
                 "the pods of one zone do no work; it narrows once they work again",
             ),
             Self::IdlePeer => f.write_str(
-                "some pods work while others with the same hints are idle, probably because only an elected pod listens or clients keep their connections; it narrows once all pods work",
+                "some pods work while others with the same hints are idle, probably because only an elected pod listens or clients keep their connections; it narrows once all pods work; if they all listen, give them a probe on the target port, or set recommend.zonewise.dev/follows-hints=true on the Service",
             ),
             Self::Hold(hold) => write!(f, "{hold}; it narrows once that ends"),
             Self::Fixed => f.write_str("zonewise.dev/spread asks for it; it narrows once you lower that"),

@@ -23,7 +23,7 @@ pub(in crate::cluster) const SKIP: &str = "skip";
 /// The item that marks a value of the safety net, as in `spread=0,need=3,by=net`.
 pub(in crate::cluster) const BY_NET: &str = "by=net";
 
-/// The key of the gain that the load has yet to show, as in `spread=50,unanswered=15`. No plan uses it.
+/// The key of the gain that reports do not count yet, as in `spread=50,unanswered=15`. No plan uses it.
 pub(in crate::cluster) const UNANSWERED: &str = "unanswered";
 
 /// The loop's demands on the plan of one Service. The default demands nothing.
@@ -34,8 +34,8 @@ pub struct Tuning {
     /// The threshold in percent that the CPU target allowed when this was stored, or 0 for the configured one. Plans use it only
     /// without a need. Beside one, it shows the loop what to undo once the target is removed.
     pub threshold: u8,
-    /// Without a CPU target, the highest threshold in percent that the pods' spare CPU allows, or 0.
-    /// A replica that does not know this item removes it, so the two can't undo each other's hints.
+    /// Without a CPU target, the threshold in percent up to which the need may raise it, or 0. A
+    /// need alone raises nothing, because the loop also stores one to prepare for a loss.
     pub spare: u8,
     /// The zone whose endpoints the spread does not lend to other zones.
     pub unlent: Option<NameHash>,
@@ -43,8 +43,8 @@ pub struct Tuning {
     /// Whether the spread is that of the Service's safe start, or one of its steps.
     pub is_start: bool,
     /// Whether the hints are those of the first step from equal hints. They are uneven on purpose,
-    /// to test whether the load follows them.
-    pub is_test: bool,
+    /// so that the load shows each zone's demand.
+    pub is_first_step: bool,
 }
 
 impl Tuning {
@@ -56,7 +56,7 @@ impl Tuning {
         unlent: None,
         need: None,
         is_start: true,
-        is_test: false,
+        is_first_step: false,
     };
 
     /// Reads the annotation beside weights of this `time`. A malformed value counts as absent.
@@ -70,7 +70,7 @@ impl Tuning {
                 ("need", value) => tuning.need = Some(Need::parse(value)?),
                 (UNLENT, zone) => tuning.unlent = Some(NameHash::of(zone)),
                 ("cause", value) => tuning.is_start = value == "start",
-                ("hints", value) => tuning.is_test = value == "test",
+                ("hints", value) => tuning.is_first_step = value == "test",
                 // A later release may store more.
                 _ => {}
             }
@@ -87,7 +87,7 @@ impl Tuning {
             spread: 0,
             unlent: None,
             is_start: false,
-            is_test: false,
+            is_first_step: false,
             ..self
         }
     }
@@ -133,7 +133,7 @@ impl fmt::Display for Tuning {
         if self.is_start {
             f.write_str(",cause=start")?;
         }
-        if self.is_test {
+        if self.is_first_step {
             f.write_str(",hints=test")?;
         }
         if let Some(need) = self.need {
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_value_reads_as_it_was_written() {
-        for (spread, threshold, is_start, is_test) in [
+        for (spread, threshold, is_start, is_first_step) in [
             (100, 0, true, false),
             (83, 0, true, true),
             (0, 200, false, false),
@@ -165,7 +165,7 @@ mod tests {
                 threshold,
                 spare: spread,
                 is_start,
-                is_test,
+                is_first_step,
                 ..Tuning::default()
             };
             let text = format!("{TIME} {tuning},later=1");

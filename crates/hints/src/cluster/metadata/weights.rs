@@ -66,7 +66,7 @@ enum Terms {
 }
 
 const IS_START: u8 = 8;
-const IS_TEST: u8 = 4;
+const IS_FIRST_STEP: u8 = 4;
 /// A replica that does not know [`BY_NET`] removes it from each slice that it answers for. That
 /// version of the value is the newer one, so it must be the greater.
 const LACKS_MARK: u8 = 2;
@@ -89,7 +89,7 @@ impl Terms {
             need: tuning.need,
             flags: NonZeroU8::MIN
                 | flag(tuning.is_start, IS_START)
-                | flag(tuning.is_test, IS_TEST)
+                | flag(tuning.is_first_step, IS_FIRST_STEP)
                 | flag(!is_by_net, LACKS_MARK)
                 | (!unanswered_units << 4),
             spare: Reverse(tuning.spare),
@@ -182,7 +182,7 @@ impl StoredWeights {
                 unlent,
                 need,
                 is_start: flags.get() & IS_START != 0,
-                is_test: flags.get() & IS_TEST != 0,
+                is_first_step: flags.get() & IS_FIRST_STEP != 0,
             },
             Terms::Skipped(_) => Tuning::default(),
         }
@@ -214,8 +214,8 @@ impl StoredWeights {
         Self(self.0, terms)
     }
 
-    /// The percentage points of traffic in zone that the last step plans to gain, while the load
-    /// has yet to follow it. Reports do not count them.
+    /// The percentage points of traffic in zone that the hints plan to gain, while open connections
+    /// may still follow earlier hints. Reports do not count them.
     pub fn unanswered(&self) -> u8 {
         match self.1 {
             Terms::Tuned { flags, .. } => (!flags.get() >> 4) * UNANSWERED_UNIT,

@@ -27,8 +27,8 @@ impl Strategy for Overlap {
         let keeps = |hints: &[ZoneSet]| keeps_stored(area, endpoints, hints);
         let or_evenly = |reason| Ok(vec![self.last_resort(area, reason)?; endpoints.len()]);
 
-        // The demand is still unknown, so only equal hints can replace those of a test.
-        if area.rules.is_test {
+        // The demand is still unknown, so only equal hints can replace those of the first step.
+        if area.rules.is_first_step {
             let hints = uneven::plan(area, endpoints);
             return match self.check(area, &area.evaluate(endpoints, &hints), None) {
                 Ok(()) => Ok(hints),

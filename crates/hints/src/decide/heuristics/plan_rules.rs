@@ -23,7 +23,7 @@ pub(in crate::decide) struct PlanRules {
     /// Whether the pods lack the headroom for the configured threshold, so that this one is lower.
     pub is_lowered: bool,
     /// Whether the load loop asks for the [uneven](super) hints of its first step.
-    pub is_test: bool,
+    pub is_first_step: bool,
 }
 
 /// Whether hints name every zone with capacity. See `plan/naming.rs`.

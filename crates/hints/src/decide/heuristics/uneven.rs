@@ -1,6 +1,6 @@
-//! The hints of the load loop's first step from equal hints. They are uneven on purpose: the
-//! endpoints that still serve all zones get more traffic than the others. So a sample shows whether
-//! the load follows the hints, even if all zones send equally much.
+//! The hints of the load loop's first step from equal hints. Zones give up different endpoints, so
+//! a sample shows each zone's demand. The best plan for the same spread can give two zones the same
+//! endpoints, and then shows only their sum.
 //!
 //! Each zone gives up as many endpoints as the spread allows, one of each following zone in turn.
 //! Example: `a a b b c c` with a spread of 83 % get `ab abc bc abc ac abc`. Three endpoints then

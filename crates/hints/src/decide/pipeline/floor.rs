@@ -4,10 +4,11 @@ use super::safety_net::zones_without_pods;
 use crate::cluster::records::slice::SliceRecord;
 use crate::decide::input::snapshot::Snapshot;
 use crate::decide::input::zones::Zones;
-use crate::decide::policy::headroom::MAX_SPARE;
 use crate::decide::policy::{Terms, configured_threshold, uses_confirmed};
 use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
+
+const TWICE_THE_AVERAGE: Threshold = Threshold::from_percent(100);
 
 /// The `zones` with the floor that the Service's weights and spreads call for.
 pub(super) fn with_floor<'a>(
@@ -28,7 +29,7 @@ pub(super) fn with_floor<'a>(
         let tuning = stored.tuning();
         let mut threshold = configured_threshold(snapshot, settings);
         if !terms.rules.is_help {
-            let raised = params.threshold.min(Threshold::from_percent(MAX_SPARE));
+            let raised = params.threshold.min(TWICE_THE_AVERAGE);
             threshold = threshold.max(raised);
         }
         let mut zones = zones.with_floor(threshold, spread.max(tuning.spread));

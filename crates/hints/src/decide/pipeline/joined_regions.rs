@@ -6,7 +6,7 @@
 //! - while the weights would put a region's average above the ceiling; and
 //! - under a spread of 100 %, or one of the load loop, which must hold wherever the clients are.
 //!   The step that ends such a spread is checked like any other. With over eight zones, that is
-//!   the step after the test.
+//!   the second step.
 //!
 //! Example: one of two regions sends half of the traffic. With 4 of 10 endpoints, its average is
 //! 25 % above the cluster's, and the regions are joined. With 4 of 9, it is 12.5 %, and they stay
@@ -40,9 +40,11 @@ pub(super) fn are_joined(
     let stored = snapshot.weights.as_ref();
     let is_learned = stored.is_some_and(|it| terms.params.has_learned(it));
     let tuning = snapshot.tuning();
-    // Of the plans for more zones than a hint can name, only equal hints and a test share pods.
-    let can_share =
-        zones.with_weight().count() <= ZoneSet::MAX || tuning.spread == EVEN || terms.rules.is_test;
+    // Of the plans for more zones than a hint can name, only equal hints and the first step share
+    // pods.
+    let can_share = zones.with_weight().count() <= ZoneSet::MAX
+        || tuning.spread == EVEN
+        || terms.rules.is_first_step;
     if terms.spread == EVEN || (is_learned && tuning.spread > terms.spread && can_share) {
         return true;
     }

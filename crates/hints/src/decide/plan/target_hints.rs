@@ -77,8 +77,8 @@ fn may_break_a_tie(merged: &Merged<'_>) -> bool {
 /// slice has that plan or no hints, and after two, all have it.
 fn stored_or_fresh(merged: &Merged<'_>) -> Result<Vec<ZoneSet>, Reason> {
     let fresh = plan(merged, Start::Fresh);
-    // Equal hints are within the keep margins of a test, but would test nothing.
-    if merged.rules.is_test {
+    // Equal hints are within the keep margins of the first step, but would show no demand.
+    if merged.rules.is_first_step {
         return fresh;
     }
     let mut members = 0..merged.set.members().len();

@@ -6,7 +6,7 @@
 //! | the safety net | none |
 //! | Overlap with a CPU target | 200 % |
 //! | Overlap with a threshold that somebody has set | that threshold |
-//! | any other Overlap | what the load loop has stored for the [spare CPU](crate::cluster::metadata::tuning::Tuning::spare), up to 100 % |
+//! | any other Overlap | 34 %, once the load loop has [stored that](crate::cluster::metadata::tuning::Tuning::spare) |
 //!
 //! The load loop stores the [`Need`], and each plan counts the ready pods. So the
 //! write that removes a pod also lowers the threshold.
@@ -23,8 +23,9 @@ use crate::settings::Settings;
 /// A CPU target raises Overlap's threshold no further.
 pub const MAX_RAISED: Threshold = Threshold::from_percent(200);
 
-/// Without a target, no pod is planned above twice the average, because CPU may not be what limits it.
-pub const MAX_SPARE: u8 = 100;
+/// The percentage up to which spare CPU raises the default threshold. CPU may not be what limits a
+/// pod, so it is low. But it keeps four, eight or eleven pods in their three zones.
+pub const DEFAULT_LIMIT: u8 = 34;
 
 /// The need keeps the fullest container under this share of its CPU capacity, unless the Service has
 /// a CPU target.
@@ -61,7 +62,7 @@ impl Headroom {
         } else if target.is_some() {
             MAX_RAISED
         } else if spends_spare_cpu(snapshot) {
-            Threshold::from_percent(spare.min(MAX_SPARE))
+            Threshold::from_percent(spare)
         } else {
             configured
         };

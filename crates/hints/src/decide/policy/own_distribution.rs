@@ -5,9 +5,6 @@
 //! known, so the slices store its choice: a value with the net's mark selects the net, and any
 //! other selects Overlap. A Service that stores nothing has the net, unless it lends a pod already.
 //! `learning/handover.rs` in `zonewise-load` sets and removes the mark.
-//!
-//! A replica of 0.2.0 plans Overlap, and removes the mark in the same write. All replicas then plan
-//! Overlap, so their answers do not alternate.
 
 use super::net::CoverGap;
 use super::net_switch::NetSwitch;

@@ -49,7 +49,7 @@ impl PlanParams {
             is_help: false,
             follows_load: self.learns(),
             is_lowered: false,
-            is_test: false,
+            is_first_step: false,
             keep: settings.keep,
             region_limit: settings.region_overload,
             naming: if self.names_every_zone {

@@ -11,8 +11,8 @@ use crate::decide::input::snapshot::Snapshot;
 use crate::planner::allocation::Threshold;
 use crate::settings::Settings;
 
-/// A test can give one of two endpoints all traffic.
-const TEST_THRESHOLD: Threshold = Threshold::from_millionths(1_000_000);
+/// The first step can give one of two endpoints all traffic.
+const FIRST_STEP_THRESHOLD: Threshold = Threshold::from_millionths(1_000_000);
 
 /// What a policy asks of the plan for the slices of one address type.
 #[derive(Clone)]
@@ -46,10 +46,10 @@ impl Policy {
             rules.threshold = headroom.threshold_of_plan(need, ready);
             rules.is_lowered = rules.threshold < headroom.configured;
         }
-        // The spread bounds the load under a test. Pods that lack headroom keep their ceiling.
-        rules.is_test = self.is_in_test(snapshot);
-        if rules.is_test && !rules.is_lowered {
-            rules.threshold = rules.threshold.max(TEST_THRESHOLD);
+        // The spread bounds the load of the first step. Pods that lack headroom keep their ceiling.
+        rules.is_first_step = self.is_at_first_step(snapshot);
+        if rules.is_first_step && !rules.is_lowered {
+            rules.threshold = rules.threshold.max(FIRST_STEP_THRESHOLD);
         }
         Terms {
             params,
@@ -71,22 +71,20 @@ impl Policy {
         params.is_ok_and(|it| self.rules(it, settings).has_one_ceiling())
     }
 
-    /// Whether the hints are those of the load loop's test. A fixed spread that is as wide ends
-    /// it. The safety net needs none, but can find one stored.
-    pub fn is_in_test(&self, snapshot: &Snapshot<'_>) -> bool {
-        snapshot.tuning().is_test
+    /// Whether the hints are those of the load loop's first step. A fixed spread that is as wide
+    /// ends it. The safety net needs none, but can find one stored.
+    pub fn is_at_first_step(&self, snapshot: &Snapshot<'_>) -> bool {
+        snapshot.tuning().is_first_step
             && self.params.as_ref().is_ok_and(PlanParams::learns)
             && self.spread < snapshot.tuning().spread
             && self.net.is_none()
     }
 
-    /// The `planned` share in zone, less what the load has yet to show. Until it has followed the
-    /// first step, nothing shows that hints move any traffic.
+    /// The `planned` share in zone, less the gain that open connections may still prevent. The
+    /// first hints of a start gain nothing, even if they keep a zone to its own pods.
     pub fn answered_share(&self, snapshot: &Snapshot<'_>, planned: f64, without_hints: f64) -> f64 {
-        // An invalid annotation keeps the stored hints.
-        let keeps_test = snapshot.tuning().is_test && self.params.is_err();
-        if self.is_in_test(snapshot) || keeps_test {
-            return without_hints;
+        if self.net.is_none() && snapshot.tuning().is_before_first_step() {
+            return without_hints.min(planned);
         }
         let answered = planned - f64::from(snapshot.unanswered()) / 100.0;
         answered.max(without_hints).min(planned)

@@ -22,6 +22,10 @@ const PEAK_WINDOWS: usize = 7 * 24 * 60;
 /// If the load has fallen by this factor, the samples of some pods may be from before the fall.
 const FALL_FACTOR: f64 = 1.5;
 
+/// After an idle time, a step waits for so many windows. A warm-up or a job can pass for traffic,
+/// and the real traffic may then arrive at once.
+const WINDOWS_AFTER_IDLE: usize = 10;
+
 /// Follows the load of all pods of a Service, which more pods do not change.
 #[derive(Debug, Default)]
 pub(super) struct IdleWatch {
@@ -31,6 +35,8 @@ pub(super) struct IdleWatch {
     /// How many samples in a row have shown an overload.
     overloads: usize,
     is_idle: bool,
+    /// The last window in which the pods were idle.
+    idle_in: Option<usize>,
     /// Whether the last samples may mix the times with and without traffic.
     is_mixed: bool,
 }
@@ -63,7 +69,7 @@ impl IdleWatch {
             }
             // Idle CPU is even, so a lasting overload shows traffic, even if the pods use little CPU.
             let has_traffic = average >= QUIET || self.overloads >= WINDOWS;
-            // The steps of a spread need no peak, because idle pods don't pass the first.
+            // A quiet Service would otherwise keep its spread for a week.
             let is_guess_over =
                 self.peak.is_infinite() && (has_traffic || reading.service.has_own_spread());
             if total >= self.peak || is_guess_over || reading.window - self.peak_in > PEAK_WINDOWS {
@@ -74,6 +80,15 @@ impl IdleWatch {
             self.is_idle = pod_loads.is_cpu && average < QUIET && PEAK_FACTOR * total < self.peak;
             self.last = total;
         }
+        if self.is_idle {
+            self.idle_in = Some(reading.window);
+        }
+    }
+
+    /// The windows with traffic that the next step still needs.
+    pub(super) fn windows_left(&self, window: usize) -> usize {
+        let due_in = self.idle_in.map_or(0, |it| it + WINDOWS_AFTER_IDLE);
+        due_in.saturating_sub(window)
     }
 
     /// Why the last samples show no demand.

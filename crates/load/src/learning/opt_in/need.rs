@@ -4,11 +4,11 @@
 //! A raised threshold ends after two windows without samples.
 
 use zonewise_hints::cluster::metadata::need::RESERVE;
-use zonewise_hints::decide::policy::headroom::MAX_SPARE;
+use zonewise_hints::decide::policy::headroom::DEFAULT_LIMIT;
+use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
 
 use super::room::Room;
-use super::spare::SpareWatch;
 use crate::learning::Reading;
 use crate::learning::change::{TOLERANCE, WeightsUpdate, tolerance};
 use crate::learning::needs::{has_outgrown, is_far_too_high};
@@ -20,7 +20,6 @@ use crate::state::cause::ChangeCause;
 /// The update to less room, which can't wait. `demand` has each zone's share.
 pub(super) fn shrink(
     shared: &Shared,
-    spare: &SpareWatch,
     reading: Reading<'_>,
     demand: &[f64],
 ) -> Option<WeightsUpdate> {
@@ -36,7 +35,7 @@ pub(super) fn shrink(
         let room = Room::stored(service).without_raise(service);
         return lower_threshold(reading, demand, room, cause);
     }
-    let room = Room::shrunk(spare, reading);
+    let room = Room::shrunk(reading);
     if room == Room::stored(service) {
         return None;
     }
@@ -120,23 +119,20 @@ fn lower_threshold(
 }
 
 /// The update to more room, or to none without samples of the CPU, once it is due.
-pub(super) fn grow(
-    shared: &Shared,
-    spare: &SpareWatch,
-    reading: Reading<'_>,
-) -> Option<WeightsUpdate> {
+pub(super) fn grow(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpdate> {
     let service = reading.service;
     let stored = Room::stored(service);
-    let mut room = Room::grown(shared, spare, reading);
+    let mut room = Room::grown(shared, reading);
     let mut cause = ChangeCause::SpareCpu;
     // A need ends if the samples no longer show the pods' CPU, but not if there are none.
     if reading.is_new && reading.window - shared.needs.sampled_in >= HOUR {
         (room, cause) = (Room::default(), ChangeCause::Unmeasured);
     }
-    // The loop tolerates this much anyway.
-    let gain = room.threshold(service) - stored.threshold(service);
-    let rises =
-        gain >= TOLERANCE - ROUNDING || (room.spare == MAX_SPARE && stored.spare < MAX_SPARE);
+    // The loop tolerates a smaller rise anyway, but the whole default range is smaller.
+    let (before, after) = (stored.threshold(service), room.threshold(service));
+    let limit = Threshold::from_percent(DEFAULT_LIMIT).as_fraction();
+    let reaches_limit = room.spare > 0 && before < limit && after >= limit;
+    let rises = after - before >= TOLERANCE - ROUNDING || reaches_limit;
     if !rises && room.need >= stored.need {
         return None;
     }

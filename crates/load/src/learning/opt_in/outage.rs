@@ -5,9 +5,11 @@
 //! them if the clients move. So after three hours, a Service whose weights come from its load is
 //! spread fully, which suits any demand.
 
+use zonewise_hints::cluster::metadata::tuning::Tuning;
+
 use crate::judge::lasting::WINDOWS;
 use crate::learning::Reading;
-use crate::learning::change::{WeightsUpdate, equal_hints};
+use crate::learning::change::{Comparison, WeightsUpdate};
 use crate::learning::demand::is_near;
 use crate::learning::spread::{LONGEST_OUTAGE, WIDEST};
 use crate::state::cause::ChangeCause;
@@ -51,6 +53,11 @@ impl OutageWatch {
         if is_only_fixed || !(service.is_learned() || service.is_confirmed()) {
             return None;
         }
-        equal_hints(service, ChangeCause::Unmeasured)
+        let tuning = Tuning {
+            spread: WIDEST,
+            is_first_step: false,
+            ..service.tuning()
+        };
+        Comparison::new(service, &service.present).lend(tuning, ChangeCause::Unmeasured)
     }
 }

@@ -1,5 +1,5 @@
 //! What Overlap stores about its pods' headroom: the [need](zonewise_hints::cluster::metadata::need),
-//! and the threshold for spare CPU. `need.rs` says when that is worth a write.
+//! and how far it may raise the default threshold. `need.rs` says when that is worth a write.
 //!
 //! The need is stored if it raises the threshold. It is also stored once the pods are half full, and
 //! then prepares for a loss: `decide/policy/headroom.rs` lowers the threshold in the write that
@@ -7,8 +7,8 @@
 //! which would be 108 % of its capacity. With the need, all five share the load at 92 %.
 
 use zonewise_hints::cluster::metadata::need::{Need, RESERVE};
+use zonewise_hints::decide::policy::headroom::{DEFAULT_LIMIT, spends_spare_cpu};
 
-use super::spare::SpareWatch;
 use crate::learning::Reading;
 use crate::learning::change::Comparison;
 use crate::learning::shared::Shared;
@@ -22,7 +22,7 @@ const LOADED: f64 = 0.5;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Room {
     pub need: Option<Need>,
-    /// See `spare.rs`.
+    /// The percentage up to which the need raises the default threshold, or 0.
     pub spare: u8,
 }
 
@@ -56,10 +56,10 @@ impl Room {
     }
 
     /// The stored room, or less if the traffic has outgrown it.
-    pub(super) fn shrunk(spare: &SpareWatch, reading: Reading<'_>) -> Self {
+    pub(super) fn shrunk(reading: Reading<'_>) -> Self {
         let service = reading.service;
         let stored = Self {
-            spare: spare.bearable(reading),
+            spare: service.tuning().spare.min(limit(service)),
             ..Self::stored(service)
         };
         let is_raised = service.is_raised_by(service.tuning());
@@ -75,13 +75,13 @@ impl Room {
 
     /// More room, if the last windows have shown it. A step of a spread stores that too, which
     /// saves a write.
-    pub(super) fn grown(shared: &Shared, spare: &SpareWatch, reading: Reading<'_>) -> Self {
+    pub(super) fn grown(shared: &Shared, reading: Reading<'_>) -> Self {
         let service = reading.service;
-        let shrunk = Self::shrunk(spare, reading);
+        let shrunk = Self::shrunk(reading);
         let Some(pods) = shared.needs.upper_bound() else {
             return shrunk;
         };
-        let room = Self::new(reading, pods, spare.wanted(reading));
+        let room = Self::new(reading, pods, limit(service));
         let is_stale = shrunk
             .need
             .is_some_and(|it| RESERVE * RESERVE * pods < it.pods());
@@ -120,4 +120,12 @@ impl Room {
             .with_need(self.need)
             .with_spare(self.spare)
     }
+}
+
+/// Auto and PreferZone keep their threshold, also while Overlap stands in for them.
+fn limit(service: &CachedService<'_>) -> u8 {
+    if service.is_relieved() || !spends_spare_cpu(&service.snapshot) {
+        return 0;
+    }
+    DEFAULT_LIMIT
 }

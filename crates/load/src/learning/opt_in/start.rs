@@ -1,8 +1,8 @@
 //! The leader's part in a safe start, which `decide/pipeline/safe_start.rs` usually stores.
 //!
-//! - A start takes a step with a new sample, once the load has followed the last (`effect.rs`).
+//! - A start takes a step once it has a few samples under the present hints.
 //! - An idle Service that stores nothing gets a start if its hints may be Kubernetes' own.
-//! - A lower fixed spread and the end of `zone-weights` begin one, because no test preceded them.
+//! - The end of `zone-weights` begins one, because the nodes are only a guess.
 //! - Weights end after a whole window without endpoints, so that the next pods get a start.
 //!
 //! No overload has called for this spread. So its steps need no calm windows, and count toward no
@@ -28,9 +28,7 @@ use crate::state::spread::SpreadWait;
 pub(crate) struct StartWatch {
     /// The last window at whose end the Service had an endpoint, ready or not.
     had_endpoints_in: usize,
-    /// The fixed spread in the last window.
-    fixed_spread: u8,
-    /// Whether the user has removed what made the present hints safe.
+    /// Whether the user has removed the weights that made the present hints safe.
     pub is_due: bool,
 }
 
@@ -38,7 +36,6 @@ impl StartWatch {
     pub(super) fn new(window: usize) -> Self {
         Self {
             had_endpoints_in: window,
-            fixed_spread: 0,
             is_due: false,
         }
     }
@@ -50,10 +47,7 @@ impl StartWatch {
             self.had_endpoints_in = reading.window;
         }
 
-        let spread = service.tuning().spread;
-        self.is_due |= service.has_own_spread() && spread <= self.fixed_spread;
-        self.fixed_spread = service.fixed_spread();
-        if spread == EVEN || service.has_given_weights() {
+        if service.tuning().spread == EVEN || service.has_given_weights() {
             self.is_due = false;
         }
         // A start would end a relief, and bring back hints that nothing has checked.
@@ -97,7 +91,7 @@ pub(super) fn cause_of_step(reading: Reading<'_>) -> Result<ChangeCause, SpreadW
 }
 
 /// Such a Service has hints even if the webhook has missed its first write.
-pub(super) fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
+fn gets_hints_from_kubernetes(service: &CachedService<'_>) -> bool {
     let record = service
         .snapshot
         .service()

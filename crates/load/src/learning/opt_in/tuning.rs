@@ -6,11 +6,11 @@ use super::room::Room;
 use super::weights::has_too_few_pods;
 use super::{OptInMemory, start};
 use crate::judge::fullness::{ABOVE_AVERAGE, would_be_busy};
-use crate::learning::change::{Comparison, WeightsUpdate, equal_hints};
+use crate::learning::change::{Comparison, WeightsUpdate};
 use crate::learning::safe_step::{is_bearable, is_safe, worst_overload};
 use crate::learning::shared::Shared;
 use crate::learning::{Reading, spread};
-use crate::sample::measurement::{MARGIN, is_overload};
+use crate::sample::measurement::MARGIN;
 use crate::sample::routing::has_twin_zones;
 use crate::state::cause::ChangeCause;
 use crate::state::spread::SpreadWait;
@@ -29,15 +29,7 @@ impl OptInMemory {
         if let Some(wait) = self.outage.wait(reading) {
             return Err(wait);
         }
-        // Slow pods can hide the effect of a test, unless equal hints have shown their costs.
-        let pods_differ = reading
-            .pod_loads
-            .is_some_and(|it| it.fit.worst_overload > MARGIN);
-        let may_hide_effect = pods_differ && !self.means.has_costs() && self.idle.wait().is_none();
-        if may_hide_effect && self.effect.is_test_stuck() {
-            return Ok(measure_again(reading));
-        }
-        if let Some(wait) = self.wait_for_evidence() {
+        if let Some(wait) = self.idle.wait() {
             return Err(wait);
         }
         if !service.has_own_spread() {
@@ -53,31 +45,20 @@ impl OptInMemory {
         } else {
             shared.cause_of_step(reading)?
         };
-        if self.means.missing_samples() > 0 {
-            return Err(SpreadWait::Samples(self.means.missing_samples()));
+        let after_idle = self.idle.windows_left(reading.window);
+        let samples = self.means.missing_samples().max(after_idle);
+        if samples > 0 {
+            return Err(SpreadWait::Samples(samples));
         }
-        let demand = shared.demand.shares();
-        let mut steps = Steps {
+        let steps = Steps {
             reading,
-            demand: &demand,
+            demand: &shared.demand.shares(),
+            margin: MARGIN.max(self.means.allowance()),
             cause,
-            room: Room::grown(shared, &self.spare, reading),
+            room: Room::grown(shared, reading),
         };
-        let step = steps.next(shared)?;
-        // The load may still show the hints before an inherited step, so the steps begin anew. That
-        // is worth it only now that one seems possible, and only if the first is safe under any demand.
-        if self.effect.is_inherited() {
-            steps.reading.pod_loads = None;
-            steps.to_test()?;
-            return Ok(measure_again(reading));
-        }
-        Ok(Some(step))
+        steps.next(shared).map(Some)
     }
-}
-
-/// The return to equal hints, which show each pod's cost.
-fn measure_again(reading: Reading<'_>) -> Option<WeightsUpdate> {
-    equal_hints(reading.service, ChangeCause::MeasureAgain)
 }
 
 /// The steps that a Service could take in one window.
@@ -85,6 +66,8 @@ struct Steps<'a> {
     reading: Reading<'a>,
     /// The estimate of each zone's share.
     demand: &'a [f64],
+    /// The overload beyond the threshold that an error of that estimate can explain.
+    margin: f64,
     cause: ChangeCause,
     room: Room,
 }
@@ -99,38 +82,26 @@ impl Steps<'_> {
         let service = reading.service;
         let tuning = service.tuning();
 
-        // Given weights are no guess, so they need no test.
-        if tuning.spread == spread::WIDEST && !service.has_given_weights() {
-            // Each turn changes the hints, so a load that swings must not bring a test back soon.
-            let windows = shared.patience.gain_left(reading.window);
-            if shared.last_cause == Some(ChangeCause::NoSpareCpu) && windows > 0 {
-                return Err(SpreadWait::Calm(windows));
-            }
-            match self.to_test() {
-                // A fixed spread that leaves no room for a test bounds the load as well as one.
-                Err(SpreadWait::NoGain) if service.fixed_spread() > 0 => {}
-                test => return test,
-            }
-        }
         let is_revealed = reading.revealing_loads().is_some();
-        let mut to_start = None;
-        if is_revealed {
-            to_start = self.to_starting_weights();
-        }
-        if self.room.raises(service)
-            && let Some(update) = to_start.take().or_else(|| self.to_last_step())
-        {
-            return Ok(update);
-        }
-        // A test of few pods can't tell all zones apart. The even plan of its spread may.
-        if service.is_in_test
-            && has_twin_zones(&service.snapshot)
-            && let Some(update) = self.to_end_of_test()
-        {
-            return Ok(update);
-        }
 
-        if let Some(update) = to_start {
+        // Other pods can leave a first step no room, and it is then taken again. Given weights are
+        // no guess, so they need none.
+        let has_equal_hints = tuning.spread == spread::WIDEST || service.is_at_first_step;
+        if has_equal_hints && !is_revealed && !service.has_given_weights() {
+            match self.to_first_step() {
+                // A fixed spread that leaves no room for the first step bounds the load as well.
+                Err(SpreadWait::NoGain) if service.fixed_spread() > 0 => {}
+                step => return step,
+            }
+        }
+        // With few pods, the first step can't tell all zones apart. The best plan of its spread may.
+        if service.is_at_first_step
+            && has_twin_zones(&service.snapshot)
+            && let Some(update) = self.to_end_of_first_step()
+        {
+            return Ok(update);
+        }
+        if is_revealed && let Some(update) = self.to_starting_weights() {
             return Ok(update);
         }
 
@@ -146,7 +117,7 @@ impl Steps<'_> {
             return Err(SpreadWait::Calm(windows));
         }
         let step = self.to_narrower_spread();
-        step.or_else(|wait| self.to_end_of_test().ok_or(wait))
+        step.or_else(|wait| self.to_end_of_first_step().ok_or(wait))
     }
 
     fn comparison(&self) -> Comparison<'_> {
@@ -156,12 +127,12 @@ impl Steps<'_> {
     /// The first step from equal hints.
     ///
     /// # Errors
-    /// Why no test is safe.
-    fn to_test(&self) -> Result<WeightsUpdate, SpreadWait> {
+    /// Why none is safe.
+    fn to_first_step(&self) -> Result<WeightsUpdate, SpreadWait> {
         let service = self.reading.service;
         let propose = |step, need| {
             let comparison = Comparison::new(service, self.demand).with_need(need);
-            let comparison = comparison.narrowed_to(step).with_test();
+            let comparison = comparison.narrowed_to(step).with_first_step();
             let review = comparison.change_to(Some(self.demand), self.cause);
             review.map_err(SpreadWait::Hold)
         };
@@ -174,7 +145,7 @@ impl Steps<'_> {
         let least_gain = even.map_or(0.0, |it| gain(&it)) + ROUNDING;
 
         let mut least_overload = f64::INFINITY;
-        for step in spread::TESTS
+        for step in spread::FIRST_STEPS
             .into_iter()
             .filter(|it| *it > service.fixed_spread())
         {
@@ -185,8 +156,7 @@ impl Steps<'_> {
             if gain(&update) < least_gain {
                 continue;
             }
-            let overload =
-                worst_overload(self.demand, &update, self.reading) + spread::TEST_RESERVE;
+            let overload = worst_overload(self.demand, &update, self.reading);
             // A need allows a little less than a safe step does, and would then even the hints.
             if is_bearable(overload, self.reading)
                 && let Some(update) = propose(step, need)?
@@ -199,20 +169,10 @@ impl Steps<'_> {
         Err(self.obstacle(least_overload))
     }
 
-    /// Pods with spare CPU need no steps in between, if they can bear the usual plan.
-    fn to_last_step(&self) -> Option<WeightsUpdate> {
-        let comparison = self.comparison().narrowed_to(0);
-        let update = comparison.change_to(Some(self.demand), self.cause).ok()??;
-        if comparison.gain_of(&update) < ROUNDING || !is_safe(self.demand, &update, self.reading) {
-            return None;
-        }
-        Some(update)
-    }
-
-    /// The same spread without the uneven hints of a test.
-    fn to_end_of_test(&self) -> Option<WeightsUpdate> {
+    /// The same spread without the uneven hints of the first step.
+    fn to_end_of_first_step(&self) -> Option<WeightsUpdate> {
         let service = self.reading.service;
-        if !service.is_in_test {
+        if !service.is_at_first_step {
             return None;
         }
         let comparison = self.comparison().narrowed_to(service.tuning().spread);
@@ -228,18 +188,15 @@ impl Steps<'_> {
         let service = self.reading.service;
         // Wrong weights can suit the present pods by chance, but not those that a loss leaves.
         let mut zones = self.demand.iter().zip(&service.starting);
-        let threshold = service.configured_threshold();
-        let is_wrong =
-            zones.any(|(share, starting)| is_overload(share / starting - 1.0, threshold));
+        let limit = self.room.threshold(service) + self.margin + ROUNDING;
+        let is_wrong = zones.any(|(share, starting)| share / starting - 1.0 > limit);
         if service.fixed_spread() > 0 || is_wrong {
             return None;
         }
         let comparison = self.comparison();
         let update = comparison.change_to(None, self.cause).ok()??;
         let planned = comparison.predict(update.stored.clone()).quality()?;
-        if planned.worst_overload > self.room.threshold(service) + MARGIN
-            || !is_safe(self.demand, &update, self.reading)
-        {
+        if planned.worst_overload > limit || !is_safe(self.demand, &update, self.reading) {
             return None;
         }
         Some(update)
@@ -257,17 +214,15 @@ impl Steps<'_> {
         // has shown. Only a fixed spread may take over then.
         let is_blind_start =
             service.tuning().is_start && !is_revealed && service.fixed_spread() == 0;
-        // The plan of a step can be less even than that of a later one, so all are tried. Each step
-        // improves the estimate. But busy Services take the narrowest first, because after a wider
-        // one, the load may show too little of the demand for another.
+        // The plan of a step can be less even than that of a later one, so all are tried. Once the
+        // load shows the demand, the narrowest comes first.
         let mut usual: Vec<u8> = spread::steps_below(present).collect();
-        let overload_if_blind = 100.0 / f64::from(spread::STEPS[0]) - 1.0;
-        if is_revealed && !is_bearable(overload_if_blind, self.reading) {
+        if is_revealed {
             usual.reverse();
         }
         let mut smaller: Vec<u8> = spread::smaller_steps(present).collect();
         // A lower need can gain under the present spread too.
-        if self.room.need < service.tuning().need && !service.is_in_test {
+        if self.room.need < service.tuning().need && !service.is_at_first_step {
             smaller.push(present);
         }
 

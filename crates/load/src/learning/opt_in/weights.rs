@@ -5,8 +5,7 @@
 //! 1. With new samples, the estimate of the demand fades toward the starting weights. Without any,
 //!    the weights stay (`outage.rs`), unless callers or `zone-weights` change.
 //! 2. If the load does not follow the hints, the window teaches nothing. `lag.rs` says what happens if that lasts.
-//!    Nor does the estimate move while the pods are idle, a step has shown no effect, or a new pod
-//!    has had no traffic yet.
+//!    Nor does the estimate move while the pods are idle, or a new pod has had no traffic yet.
 //! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 
@@ -15,7 +14,7 @@ use zonewise_hints::planner::counts::ROUNDING;
 
 use super::{OptInMemory, confirm};
 use crate::judge::lasting::WINDOWS;
-use crate::judge::pod_means::DEVIATIONS;
+use crate::judge::response::first_weights::LoadBefore;
 use crate::judge::response::lag::{COUNT_AFTER_CHANGE, Response};
 use crate::judge::response::zones;
 use crate::learning::Reading;
@@ -123,7 +122,7 @@ impl OptInMemory {
         // 1. Fade. A spread can hide the demand, and needs the last estimate for its next step.
         let has_spread = service.tuning().spread > 0;
         let has_unused_pods = self.unused.distort(reading);
-        let lacks_evidence = self.wait_for_evidence().is_some() || has_unused_pods;
+        let lacks_evidence = self.idle.wait().is_some() || has_unused_pods;
         if !has_spread && !lacks_evidence && reading.is_new {
             shared.demand.fade();
         }
@@ -133,7 +132,7 @@ impl OptInMemory {
         if let Evidence::Measured(pod_loads) = evidence
             && !(has_unused_pods && self.was_never_narrowed)
         {
-            shared.check_response(pod_loads, reading, &self.effect);
+            shared.check_response(pod_loads, reading, self.before_weights.as_deref());
         }
         match shared.response {
             // A failing zone can hold back the return to the starting weights, so each window of the pause tries it again.
@@ -142,8 +141,8 @@ impl OptInMemory {
                 return return_to_starting_weights(service, ChangeCause::Pause);
             }
             Response::Unlent { .. } => return Ok(None),
-            // A test shows more than a comparison of zones can.
-            Response::Lags { .. } if service.is_in_test => {}
+            // The first step shows the demand only faintly, so the next needs each sample.
+            Response::Lags { .. } if service.is_at_first_step => {}
             Response::Lags { .. } if matches!(evidence, Evidence::Measured(_)) => return Ok(None),
             Response::Lags { .. } | Response::Follows { .. } => {}
         }
@@ -162,8 +161,8 @@ impl OptInMemory {
             }
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand && !lacks_evidence => {
                 shared.demand.learn(service, pod_loads, Learning::default());
-                // The load under a test is uneven on purpose, and the next step brings new weights.
-                if service.is_in_test {
+                // The load under the first step is uneven on purpose, and the next step brings new weights.
+                if service.is_at_first_step {
                     return Ok(None);
                 }
                 // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
@@ -191,25 +190,25 @@ impl OptInMemory {
         }
     }
 
-    /// New weights must move the load. For the first, that check ends when the lag count under them
-    /// is back at zero. Later ones can be a step, or else kept connections would drive them ever further.
+    /// The first weights must move the load. That check ends when the lag count under them is back
+    /// at zero.
     fn watch_weights(&mut self, shared: &mut Shared, reading: Reading<'_>, review: &Review) {
         let service = reading.service;
-        if service.is_learned()
-            && self.effect.follows_late
-            && matches!(review, Ok(Some(update)) if update.is_learned)
-            && let Some(before) = self.load_before_change(shared, reading)
-        {
-            self.effect.note_step(before);
-        }
         let ends_overload =
             self.streak.verdict == WeightsVerdict::Overloaded && matches!(review, Ok(Some(_)));
-        if !service.is_learned() && ends_overload {
-            self.effect.before_weights = self.load_before_change(shared, reading);
+        if let Some(pod_loads) = reading.pod_loads
+            && !service.is_learned()
+            && ends_overload
+        {
+            self.before_weights = Some(Box::new(LoadBefore {
+                routing: pod_loads.routing.clone(),
+                loads: self.means.means(pod_loads),
+                demand: shared.demand.shares(),
+            }));
             let count = COUNT_AFTER_CHANGE;
             shared.response = Response::Follows { count };
         } else if !service.is_learned() || shared.response.count() == 0 {
-            self.effect.before_weights = None;
+            self.before_weights = None;
         }
     }
 
@@ -231,17 +230,12 @@ impl OptInMemory {
         // The guess of the idle CPU errs differently under other hints. So weights that were chosen
         // for more traffic in zone can show a slight overload, and the earlier ones a gain again.
         let is_for_locality = shared.last_cause == Some(ChangeCause::Locality);
-        let mut tolerance = if is_for_locality {
+        let tolerance = if is_for_locality {
             TOLERANCE
         } else {
             tolerance(service)
         };
-        // Calm pods get no allowance. Their noise then causes a rare change, but an allowance would
-        // leave them overloaded after a burst.
-        if self.means.is_noisy() {
-            tolerance = tolerance.max(DEVIATIONS * self.means.error());
-        }
-        let limit = service.threshold().as_fraction() + tolerance;
+        let limit = service.threshold().as_fraction() + tolerance.max(self.means.allowance());
         let local = more_local_weights(&demand, reading);
         let verdict = if (is_uneven || callers_moved) && now.worst_overload > limit {
             WeightsVerdict::Overloaded
@@ -277,9 +271,6 @@ impl OptInMemory {
             }
             // Callers are no guess, and the samples still show the time before they moved. Pods
             // that are busy get a spread in place of unsafe weights (`help.rs`).
-            let mut reading = reading;
-            // The load may not have followed an inherited step, and then any demand fits.
-            reading.pod_loads.take_if(|_| self.effect.is_inherited());
             let is_unsafe = |it: &mut _| !callers_moved && !is_safe(&demand, it, reading);
             self.streak.is_unsafe = update.take_if(is_unsafe).is_some();
             return Ok(update);

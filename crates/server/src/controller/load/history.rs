@@ -58,9 +58,6 @@ struct ServiceHistory {
     full_pod: Option<Arc<str>>,
     /// The pods that spoke against the statement of several threads in the last window.
     pinned_pods: Option<PinnedPods>,
-    /// The present spread in percent once its wait for the load has an Event, and whether that
-    /// Event has only asked for more time.
-    announced_wait: Option<(u8, bool)>,
     has_named_weak_pod: bool,
     has_asked_for_metrics: bool,
 }
@@ -357,49 +354,26 @@ impl ServiceHistory {
         self.pinned_pods.clone()
     }
 
-    /// Returns whether the wait for the load needs an Event now. Each step gets at most one that
-    /// asks for more time and one with remedies, even if an idle night or a hold interrupts its wait.
+    /// Returns whether the wait needs an Event now. Each cause gets one for the whole spread, even
+    /// if it holds each step in turn.
     fn announce_wait(&mut self, long_wait: Option<&SpreadWait>) -> bool {
-        let percent = self.tracker.spread().map(|it| it.percent);
-        self.announced_wait.take_if(|(it, _)| Some(*it) != percent);
-        self.has_named_weak_pod &= percent.is_some();
-        self.has_asked_for_metrics &= percent.is_some();
-        let (Some(percent), Some(wait)) = (percent, long_wait) else {
-            return false;
+        let has_spread = self.tracker.spread().is_some();
+        self.has_named_weak_pod &= has_spread;
+        self.has_asked_for_metrics &= has_spread;
+        let was_announced = match long_wait {
+            Some(SpreadWait::WeakPod(_)) => &mut self.has_named_weak_pod,
+            Some(_) => &mut self.has_asked_for_metrics,
+            None => return false,
         };
-        // A weak pod can hold each step in turn, and gets one Event for the whole spread.
-        if let SpreadWait::WeakPod(_) = wait {
-            return !std::mem::replace(&mut self.has_named_weak_pod, true);
-        }
-        if let SpreadWait::Metrics { .. } = wait {
-            return !std::mem::replace(&mut self.has_asked_for_metrics, true);
-        }
-        let needs_time = *wait != SpreadWait::NoEffect;
-        if let Some((_, has_asked_for_time)) = self.announced_wait
-            && (needs_time || !has_asked_for_time)
-        {
-            return false;
-        }
-        self.announced_wait = Some((percent, needs_time));
-        true
+        !std::mem::replace(was_announced, true)
     }
 
     /// The wait that the Event `SpreadStays` and `check` report.
     fn long_wait(&self) -> Option<SpreadWait> {
-        let spread = self.tracker.spread()?;
-        let is_long = match spread.wait {
-            SpreadWait::Metrics { .. }
-            | SpreadWait::NoEffect
-            | SpreadWait::Noisy(_)
-            | SpreadWait::WeakPod(_) => true,
-            // One sample can bring some evidence by chance.
-            SpreadWait::Evidence(_) => self
-                .announced_wait
-                .is_some_and(|(it, _)| it == spread.percent),
-            _ => false,
-        };
+        let wait = self.tracker.spread()?.wait;
+        let is_long = matches!(wait, SpreadWait::Metrics { .. } | SpreadWait::WeakPod(_));
         if self.is_active && is_long {
-            return Some(spread.wait);
+            return Some(wait);
         }
         None
     }
