@@ -66,7 +66,7 @@ impl OptInMemory {
             unanswered: UnansweredGain::default(),
             idle: IdleWatch::new(service, window),
             idle_peers: IdlePeerWatch::default(),
-            unused: UnusedPods::default(),
+            unused: UnusedPods::new(service),
             was_never_narrowed: service.tuning().is_before_first_step(),
             outage: OutageWatch::default(),
             start: StartWatch::new(window),
@@ -108,7 +108,12 @@ impl OptInMemory {
             return (Ok(Some(update)), None);
         }
         shared.needs.add(reading, false);
-        let review = match shared.take_evidence(reading) {
+        let telling = self.unused.telling(reading);
+        let pod_loads = telling.as_ref();
+        let review = match shared.take_evidence(Reading {
+            pod_loads,
+            ..reading
+        }) {
             Ok(evidence) => self.observe_load(shared, evidence, reading),
             Err(hold) => self.observe_hold(shared, service, hold),
         };

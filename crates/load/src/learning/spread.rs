@@ -144,11 +144,6 @@ impl Patience {
         (self.calm_since + wait(usize::MAX)).saturating_sub(window)
     }
 
-    /// The calm windows that are left of [`Self::gain_windows`].
-    pub(crate) fn gain_left(&self, window: usize) -> usize {
-        (self.calm_since + self.gain_windows()).saturating_sub(window)
-    }
-
     /// The windows in a row in which other weights must promise more traffic in zone. No spread protects such a change, so it
     /// waits as if there had been one more relapse.
     pub(crate) fn gain_windows(&self) -> usize {

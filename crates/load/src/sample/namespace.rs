@@ -300,6 +300,12 @@ impl<'a> CachedService<'a> {
         self.load.samples
     }
 
+    /// Whether an idle pod may be a spare replica that does not listen.
+    pub(crate) fn may_have_spares(&self) -> bool {
+        let state = self.snapshot.service();
+        state.is_none_or(|it| self.samples().may_have_spares(it))
+    }
+
     /// The endpoints that have a port, ready or not.
     pub fn endpoints(&self) -> impl Iterator<Item = &EndpointRecord> {
         let state = self.snapshot.service().into_iter();

@@ -233,7 +233,7 @@ impl Samples {
     ///
     /// Example: 8 millicores are idle beside 15, and so are 40 beside 500. 15 are idle beside 80,
     /// unless a third pod uses 25. 150 beside 400 are work, and so are 6, 10, 14 and 17.
-    pub fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
+    fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
         let mut sorted = loads.to_vec();
         sorted.sort_unstable_by(f64::total_cmp);
         let [.., second, most] = sorted[..] else {

@@ -1,11 +1,14 @@
 //! No spread narrows while some pods work and others with the same hints are idle.
 //!
 //! Example: two pods are Ready, but only the elected one listens, and clients retry until they reach
-//! it. A step would leave one zone with only the other pod, and no sample would ever show that.
+//! it. A step would leave one zone with only the other pod, and no sample would ever show that. Pods
+//! that are known to listen are no spare replicas.
+
+use zonewise_hints::cluster::parse::pod_id::PodId;
 
 use crate::judge::lasting::WINDOWS;
 use crate::learning::Reading;
-use crate::sample::routing::mean;
+use crate::sample::routing::{Pod, mean};
 use crate::state::spread::SpreadWait;
 
 #[derive(Debug, Default)]
@@ -21,21 +24,23 @@ impl IdlePeerWatch {
             return;
         };
         let service = reading.service;
+        if !service.may_have_spares() {
+            self.seen_in = None;
+            return;
+        }
         // `pod_loads` can leave out the very pod that works, so the samples themselves count.
-        let load_of = |pod| {
-            if reading.pods.is_young(pod) {
-                return None;
-            }
-            Some(service.current_sample(pod)?.load)
+        let load_of = |pod: PodId| Some(service.current_sample(pod)?.load);
+        let settled = |pods: &[Pod]| -> Vec<PodId> {
+            let ids = pods.iter().filter_map(|it| it.id);
+            ids.filter(|id| !reading.pods.is_young(*id) && load_of(*id).is_some())
+                .collect()
         };
-        let pods = pod_loads.routing.pods.iter();
-        let loads: Vec<Option<f64>> = pods.map(|pod| load_of(pod.id?)).collect();
-        let average = mean(loads.iter().flatten().copied());
-        for peers in pod_loads.routing.by_peers(&loads) {
-            let peers: Vec<f64> = peers.iter().flatten().copied().collect();
+        let routing = pod_loads.routing;
+        let average = mean(settled(&routing.pods).into_iter().filter_map(load_of));
+        for peers in routing.peers().map(settled) {
             // The pods of a zone without clients differ only by chance.
-            let has_traffic = peers.iter().any(|load| *load >= average);
-            if has_traffic && service.samples().has_idle_beside_workers(&peers) {
+            let has_traffic = peers.iter().any(|pod| load_of(*pod) >= Some(average));
+            if has_traffic && service.samples().has_idle_among(&peers) {
                 self.seen_in = Some(reading.window);
             }
         }

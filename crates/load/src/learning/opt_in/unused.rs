@@ -1,5 +1,6 @@
 //! A pod that has never carried traffic is no evidence for weights. If clients keep their
-//! connections, a new pod stays idle until they reconnect.
+//! connections, a new pod stays idle until they reconnect. If it is known to listen, it
+//! is no sign of a broken zone either.
 //!
 //! Example: the only pod of a zone is replaced, and its clients reconnect to the other pods in the
 //! meantime. The samples then fit a zone without clients. Weights for that would send all of those
@@ -10,17 +11,26 @@ use std::collections::BTreeSet;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 
 use crate::learning::Reading;
-use crate::sample::measurement::planned_overloads;
+use crate::sample::measurement::{PodLoads, planned_overloads};
+use crate::sample::namespace::CachedService;
 use crate::sample::pods::pods;
 
 /// A pod has carried traffic once it has had this fraction of the load that is expected of it.
 const LEAST_OF_EXPECTED: f64 = 1.0 / 3.0;
 
 /// The pods that this leader has seen arrive, and that have had no traffic since.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct UnusedPods(BTreeSet<PodId>);
 
 impl UnusedPods {
+    /// At a start, no pod has shown yet that it has traffic.
+    pub(super) fn new(service: &CachedService<'_>) -> Self {
+        if !service.tuning().is_before_first_step() {
+            return Self(BTreeSet::new());
+        }
+        Self(pods(&service.snapshot).iter().map(|it| it.0).collect())
+    }
+
     /// Ends a window.
     pub(super) fn observe(&mut self, reading: Reading<'_>) {
         if self.0.is_empty() && !reading.pods.has_young_pods() {
@@ -54,6 +64,17 @@ impl UnusedPods {
                 }
             }
         }
+    }
+
+    /// The loads that can show a broken zone.
+    pub(super) fn telling<'a>(&self, reading: Reading<'a>) -> Option<PodLoads<'a>> {
+        let mut pod_loads = reading.pod_loads?.clone();
+        if !self.0.is_empty() && !reading.service.may_have_spares() {
+            for (pod, load) in pod_loads.routing.pods.iter().zip(&mut pod_loads.by_pod) {
+                load.take_if(|_| pod.id.is_some_and(|it| self.0.contains(&it)));
+            }
+        }
+        Some(pod_loads)
     }
 
     /// Whether the samples of this window include one of those pods.
