@@ -59,7 +59,7 @@ trafficDistribution: None
 defaultMode: None
 
 # -- How far an endpoint's load may exceed the average: `0.2` or `20%`. From `200%` on, write a percentage. Empty means 20 %,
-# which Overlap raises up to 100 % while the pods have spare CPU.
+# which Overlap raises up to 34 % while the pods have spare CPU.
 # @section -- Behavior
 overloadThreshold: ""
 

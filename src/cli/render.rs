@@ -27,7 +27,7 @@ use zonewise_report::{
 
 pub(super) use self::list::{list, losses, rows};
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
-pub(super) use self::totals::{bypassed, totals, unweighed};
+pub(super) use self::totals::{WHEN_COUNTED, bypassed, totals, uncounted, unweighed};
 pub(super) use self::traffic::{amount, method as traffic_method, without_bytes};
 
 const fn colour(colour: AnsiColor) -> Style {

@@ -15,6 +15,7 @@
 //! | `overlap.rs` | the plan under Overlap, and its safe start |
 //! | `change.rs` | the field and the annotations of an action, and its undo |
 //! | `threads.rs` | what the statement of several threads would add |
+//! | `threshold.rs` | what a higher threshold would add |
 //! | `namespaces.rs` | the annotation's part of the plan, and what it has reached |
 //! | `work.rs` | what more work would add to a Service |
 //! | `savings.rs` | the past, present and possible savings of each Namespace |
@@ -31,6 +32,7 @@ mod plan;
 mod rank;
 mod savings;
 mod threads;
+mod threshold;
 mod totals;
 mod verdict;
 mod work;
@@ -51,9 +53,10 @@ use self::plan::Plan;
 pub use self::plan::{WhyNoAnnotation, WithoutAnnotation};
 pub use self::savings::{Gain, Gains, NamespaceGains, SavingHistory, SavingReport, ServiceHistory};
 use self::threads::threads_gain;
+use self::threshold::threshold_gain;
 pub use self::totals::StepTotals;
 use self::verdict::Choice;
-pub use self::verdict::{Steps, ThreadsGain, WhyNoAction};
+pub use self::verdict::{Steps, ThreadsGain, ThresholdGain, WhyNoAction};
 use super::advice::findings::KAFKA;
 use super::cost::{Credit, kubernetes_in_zone};
 use super::input::filter::Filter;
@@ -111,6 +114,9 @@ pub struct ServiceAction {
     /// What the statement of several threads would add, if that is much.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub threads_gain: Option<ThreadsGain>,
+    /// What a threshold above the default limit would add, if that is much.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub threshold_gain: Option<ThresholdGain>,
     /// What the action sets and removes.
     pub change: ServiceChange,
     /// Always empty. Readers of the JSON may expect the key.
@@ -124,6 +130,9 @@ pub struct ServiceAction {
     /// Whether only the webhook's safe start keeps its first hints from filling a pod.
     #[serde(skip)]
     pub needs_safe_start: bool,
+    /// Whether its forecast lets the load loop raise the default threshold.
+    #[serde(skip)]
+    pub raises_threshold: bool,
     /// What could lead to a gain although no action does, in a few words.
     #[serde(skip)]
     pub remedy: Option<&'static str>,
@@ -250,6 +259,7 @@ impl Recommendation {
             choice.credit = credit(survey, choice);
             // Find out what only the guess of one thread withholds.
             choice.threads_gain = threads_gain(survey, &plan.cluster, choice);
+            choice.threshold_gain = threshold_gain(survey, choice);
         }
 
         Self {
@@ -340,6 +350,8 @@ impl Choice {
             in_zone: self.in_zone(),
             monthly_cost: self.monthly_cost(survey),
             threads_gain: self.threads_gain,
+            threshold_gain: self.threshold_gain,
+            raises_threshold: self.verdict.raises_threshold,
             action: self.verdict.action,
             reason: self.verdict.reason,
             message,

@@ -3,6 +3,7 @@
 pub(super) mod build;
 pub(super) mod category;
 mod caveats;
+mod counting;
 pub(super) mod diagnosis;
 pub(super) mod exposure;
 pub(crate) mod facts;

@@ -105,7 +105,7 @@ pub(in crate::cli) struct OptInArgs {
 #[command(next_help_heading = "Decisions")]
 pub(in crate::cli) struct PlanArgs {
     /// Maximum load of an endpoint above the average: 0.2 is 20% [default: 0.2, which Overlap raises
-    /// up to 1 while the pods have spare CPU]
+    /// up to 0.34 while the pods have spare CPU]
     #[arg(long, value_parser = values::overload_threshold, allow_negative_numbers = true, value_name = "DECIMAL")]
     overload_threshold: Option<Threshold>,
     /// Keep traffic in its region until that region's load is this far above the average: 1 is 100%; with 0, the overload threshold holds across regions

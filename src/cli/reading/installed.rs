@@ -1,7 +1,5 @@
 //! Gives a command the settings of the installation. They replace the defaults, so a flag or a variable wins.
 
-use std::time::Duration;
-
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 use zonewise_client::webhook_configuration::scope::Scope;
@@ -131,11 +129,6 @@ impl<A: Args> Discovery<A> {
 
     pub(in crate::cli) fn installed(&self) -> Option<&Installed> {
         self.found.as_ref().map(|(installed, _)| installed)
-    }
-
-    /// `None` unless the installation has a valid `--load-window`.
-    pub(in crate::cli) fn load_window(&self) -> Option<Duration> {
-        values::load_window(self.installed()?.flag("load-window")?).ok()
     }
 
     /// The options of the cache. `namespace` is zonewise's, unless the installation was found.

@@ -213,7 +213,6 @@ impl View {
         surveyor.lacks_routes = lacks_routes || !routes.failed.is_empty();
         surveyor.installation = discovery.net_installation(client).await;
         surveyor.platform = detection.platform(kubelet, false);
-        surveyor.platform.load_window = discovery.load_window();
         surveyor.steady = listing.steady;
         let installed = discovery.installed().map(|installed| InstalledFlags {
             has_controller: installed.flag("controller") != Some("false"),

@@ -12,7 +12,7 @@ use zonewise_report::{
 };
 
 use super::stages::stages;
-use super::{BOLD, PLAIN, RED, YELLOW, lines, measured, traffic, wrapped};
+use super::{BOLD, Indent, PLAIN, RED, YELLOW, lines, measured, paragraph, traffic, wrapped};
 
 /// Prints an empty line, the [`headline`], and what the figures cover.
 pub(in crate::cli) fn totals(
@@ -45,6 +45,7 @@ fn headline(
             Weighing::Pods => "Traffic in zone",
         };
         lines(out, BOLD, &format!("{label}: {figures}"), width)?;
+        uncounted(out, totals.uncounted_in_zone, Indent::NONE)?;
         unweighed(out, totals.basis)?;
     }
     if let Some(measured) = totals.measured {
@@ -95,6 +96,24 @@ fn in_zone(totals: &Totals) -> Option<String> {
         ..Stages::default()
     };
     stages(shares, format)
+}
+
+/// What ends the wait of a gain that is planned, but not yet counted.
+pub(in crate::cli) const WHEN_COUNTED: &str =
+    "It counts once half of a Service's pods have been replaced.";
+
+/// Prints the traffic `in_zone` that does not count yet, if there is any.
+pub(in crate::cli) fn uncounted(
+    out: &mut impl Write,
+    in_zone: Option<f64>,
+    indent: Indent,
+) -> io::Result<()> {
+    if in_zone.is_none() {
+        return Ok(());
+    }
+    let more = share(in_zone);
+    let text = format!("Another {more} in zone is planned, not yet counted. {WHEN_COUNTED}");
+    paragraph(out, PLAIN, indent, &text)
 }
 
 /// Says so if the traffic in zone leaves out Services.

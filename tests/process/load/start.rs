@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::json;
-use zonewise_hints::cluster::metadata::annotations::{SPREAD, WEIGHTS_FROM};
+use zonewise_hints::cluster::metadata::annotations::WEIGHTS_FROM;
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_load::SpreadWait;
@@ -52,58 +52,11 @@ async fn a_start_says_what_it_waits_for_and_its_end_has_one_event() {
     report(&api, EVEN, "one");
     let is_first_step = || tuning(&api).is_some_and(|it| it.contains("hints=test"));
     until("the first step", is_first_step, true).await;
-    // The load follows no hints here, so only a fixed spread can end the start.
-    let mut service = api.objects.get(Resource::Services, "shop/web");
-    service["metadata"]["annotations"][SPREAD] = "90%".into();
-    api.objects.put(Resource::Services, service);
     let is_starting = || tuning(&api).is_some_and(|it| it.contains("cause=start"));
     until("the end of the start", is_starting, false).await;
     at_least("an Event", 1, || events(&api, "StartEnded").len()).await;
     more_lists(&api, 3).await;
     assert_eq!(events(&api, "StartEnded").len(), 1);
-}
-
-#[tokio::test]
-async fn a_first_step_that_the_load_does_not_follow_has_one_normal_event() {
-    let api = cluster();
-    add(&api, "shop/web", "Overlap", "load");
-    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
-    slice["metadata"]["annotations"] = json!({
-        WEIGHTS: "2026-01-01T00:00:00Z a=33.333333,b=33.333333,c=33.333333",
-        TUNING: "2026-01-01T00:00:00Z spread=83,cause=start,hints=test",
-    });
-    // Each zone gives up two of the twelve pods.
-    let endpoints = slice["endpoints"].as_array_mut().unwrap();
-    for (number, endpoint) in endpoints.iter_mut().enumerate() {
-        let own = ZONES[number % 3];
-        endpoint["hints"] = if number < 3 {
-            hints([own])
-        } else {
-            hints(ZONES)
-        };
-    }
-    api.objects.put(Resource::EndpointSlices, slice);
-    set_limit(&api, "1");
-    report(&api, EVEN, "one");
-
-    let serve = start(&api, &[]).await;
-    let web = "services/shop/web";
-    let why = SpreadWait::NoEffect.to_string();
-    more_lists(&api, 10).await;
-    shows(&serve, web, "/timeline/spread/why", json!(why)).await;
-    at_least("an Event", 1, || events(&api, "SpreadStays").len()).await;
-    more_lists(&api, 5).await;
-    let [event] = &events(&api, "SpreadStays")[..] else {
-        panic!("{:?}", events(&api, "SpreadStays"));
-    };
-    assert_eq!(event["type"], "Normal");
-    assert!(event["note"].as_str().unwrap().contains(&why), "{event}");
-    let staying = json!([{"service": "shop/web", "why": why}]);
-    shows(&serve, "summary", "/load/stayingSpreads", staying).await;
-    let repeats = [("result", "already_exists")];
-    assert_eq!(serve.count("zonewise_events_total", &repeats), 0);
-    let all = api.calls().events.clone();
-    assert!(all.iter().all(|it| it["type"] == "Normal"), "{all:?}");
 }
 
 #[tokio::test]

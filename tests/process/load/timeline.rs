@@ -103,12 +103,12 @@ async fn pods_that_all_stay_full_count_as_needing_help() {
 }
 
 #[tokio::test]
-async fn a_timeline_counts_a_first_step_as_no_saving() {
+async fn a_timeline_leaves_out_a_gain_that_does_not_count_yet() {
     let api = cluster();
     add(&api, "shop/web", "Overlap", "load");
     let stored = json!({
         "zonewise.dev/weights": "2026-01-01T00:00:00Z a=33.33,b=33.33,c=33.33",
-        "zonewise.dev/tuning": "2026-01-01T00:00:00Z spread=83,cause=start,hints=test",
+        "zonewise.dev/tuning": "2026-01-01T00:00:00Z spread=0,unanswered=70",
     });
     let slice = api.objects.get(Resource::EndpointSlices, "shop/web");
     let slice = slice.with("/metadata/annotations", stored);

@@ -250,7 +250,7 @@ fn a_prometheus_that_does_not_scrape_this_cluster_gives_no_sum_and_says_so() {
 }
 
 #[test]
-fn only_answered_steps_that_kubernetes_would_not_take_count() {
+fn only_counted_gains_that_kubernetes_would_not_take_count() {
     let workloads = [
         saving("answered/web"),
         saving("waiting/web").storing(EVEN_WEIGHTS, "spread=0,unanswered=20"),
@@ -263,7 +263,7 @@ fn only_answered_steps_that_kubernetes_would_not_take_count() {
     let of_command = recommend(&cluster(&[], &workloads), "")["savings"].take();
     for savings in [of_command, of_replica] {
         assert_figures(&savings, "/now/inZone", &expected);
-        assert_figures(&savings, "/connectionAge/inZone", &[("waiting", 0.2)]);
+        assert_figures(&savings, "/uncounted/inZone", &[("waiting", 0.2)]);
     }
     let metrics = serve.metrics();
     assert_eq!(metrics.values(SERVICES, &[]), [2.0]);

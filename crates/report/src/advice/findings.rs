@@ -21,8 +21,6 @@
 //! | `OpenConnections` | a port suggests gRPC, a database or a broker; `cluster/records/open_connections.rs` has the rules | no Overlap |
 //! | `DaemonSet` | the pods' metrics show a DaemonSet, or each node has one pod that is named as in a DaemonSet | no advice to move or add pods |
 //! | `Spread`, `OutdatedHints` | the Service is starting, the load loop has spread the traffic for now, or the stored hints are outdated | no advice |
-//! | `NoEffect` | by one sample, a Service with traffic has been at the first step of its spread for 15 windows. The leader says that in the timeline | no advice |
-//! | `UnansweredGain` | the share in zone leaves out the gain of a later step | none |
 //! | `EvenSpread` | `zonewise.dev/spread` is 100 % | no advice |
 //! | `InvalidSpread`, `UnusedSpread` | a `zonewise.dev/spread` of 100 % overrides an invalid one, or the heuristic ignores a lower value | none |
 //! | `LentPod` | Auto hints a pod behind a node port only for other zones, so its node can drop external traffic | `recommend` gives Overlap, even if less stays in zone |
@@ -65,7 +63,6 @@ use zonewise_hints::settings::WeightsFrom;
 use zonewise_hints::words::{busiest, share};
 use zonewise_load::is_overload;
 
-pub(crate) use self::cpu::unanswered_message;
 use super::Advice;
 use super::demand::{is_on_every_node, is_stateful, ready};
 use super::judge::{ChangeVerdict, Source};
@@ -155,8 +152,6 @@ pub(crate) fn code_of(objection: &Objection) -> Option<&'static str> {
 }
 
 pub(crate) const FAILING_ZONE: &str = "FailingZone";
-pub(crate) const NO_EFFECT: &str = "NoEffect";
-pub(crate) const UNANSWERED_GAIN: &str = "UnansweredGain";
 pub(crate) const DATA_PLANE: &str = "DataPlane";
 pub(crate) const UNSEEN_OPT_IN: &str = "UnseenOptIn";
 pub(crate) const LENT_POD: &str = "LentPod";
@@ -179,8 +174,6 @@ const MOSTLY_WINDOWS: &str = "MostlyWindows";
 
 pub(crate) const STAY_OPEN: &str = "connections may stay open, and hints can't move them";
 pub(crate) const INVALID_ANNOTATION: &str = "an annotation is invalid";
-
-pub(crate) const NOT_SHOWN: &str = "the load may not follow hints";
 
 const LOSES_TRAFFIC: &str =
     "Auto can lose external traffic on Calico with eBPF or Cilium before 1.20";
@@ -213,7 +206,6 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, FAILING_ZONE, "the load of a zone fell", failing_zone),
     rule(Blocker, "EvenSpread", "zonewise.dev/spread is 100%", spread::even),
     rule(Blocker, "InvalidAnnotation", INVALID_ANNOTATION, spread::even_by_mistake),
-    rule(Blocker, NO_EFFECT, NOT_SHOWN, cpu::no_effect),
     rule(Blocker, "Spread", "the Service is starting", cpu::start),
     rule(Blocker, "Spread", "the slices lack the spread for busy pods", cpu::missing_spread),
     rule(Blocker, "Spread", "the load loop spreads the traffic for now", cpu::spread),
@@ -235,7 +227,6 @@ pub(super) static RULES: &[Rule] = {
         withholds: true,
         ..rule(Caveat, "DaemonSet", "one pod on each node", daemon_set)
     },
-    rule(Caveat, UNANSWERED_GAIN, NOT_SHOWN, cpu::unanswered),
     rule(Caveat, "StoredLentPod", "a pod behind a node port serves only other zones", own_zone::stored_lent_pod),
     rule(Caveat, "LendingRemedy", "a remedy would lend a pod behind a node port", own_zone::lending_remedy),
     rule(Caveat, "InvalidSpread", "zonewise.dev/spread is invalid", spread::invalid),

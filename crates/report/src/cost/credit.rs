@@ -47,6 +47,8 @@ pub struct Credit {
     pub in_zone: f64,
     /// `None` without bytes.
     pub monthly_dollars: Option<f64>,
+    /// The part of its traffic that is planned to stay in zone too, but does not count yet.
+    pub uncounted: f64,
 }
 
 impl Credit {
@@ -65,6 +67,7 @@ impl Credit {
                 .and_then(|it| gain(it, kubernetes_in_zone))
                 .unwrap_or(0.0),
             monthly_dollars: None,
+            uncounted: main.and_then(uncounted).unwrap_or(0.0),
         };
         for row in rows {
             let gain = part * gain(row, kubernetes_in_zone).unwrap_or(0.0);
@@ -82,11 +85,23 @@ impl Credit {
     }
 }
 
-/// `None` unless the stored hints are zonewise's, and the traffic follows them. The row's share
-/// counts only the steps that the load has answered.
-fn gain(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
+/// Whether the stored hints are zonewise's, and the traffic follows them.
+fn is_by_zonewise(row: &ServiceRow) -> bool {
     let is_own = matches!(row.category, Category::Hinted | Category::Stripped);
-    if !is_own || row.is_preview() || row.drifted || row.may_ignore_hints() {
+    is_own && !row.is_preview() && !row.drifted && !row.may_ignore_hints()
+}
+
+/// The gain that will be a saving once it counts.
+fn uncounted(row: &ServiceRow) -> Option<f64> {
+    if !is_by_zonewise(row) {
+        return None;
+    }
+    Some(row.saving_of(row.uncounted_in_zone?))
+}
+
+/// The gain that counts by `records/counting.rs`, or the loss.
+fn gain(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
+    if !is_by_zonewise(row) {
         return None;
     }
     let baseline = kubernetes_in_zone.or(row.without_hints.in_zone_share)?;
@@ -95,5 +110,5 @@ fn gain(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
     if gain.abs() < 1e-9 {
         return None;
     }
-    Some(gain)
+    Some(row.saving_of(gain))
 }

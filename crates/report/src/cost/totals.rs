@@ -86,12 +86,21 @@ impl TrafficTotals {
             }
         }
 
-        let cost_of = |row: &ServiceRow| match &row.traffic {
-            Some(traffic) if row.can_have_cost() => Some(traffic.monthly_cost),
-            _ => None,
-        };
-        let costs = priced.iter().filter_map(|(rows, _)| mean(rows, cost_of));
+        let costs = priced
+            .iter()
+            .filter_map(|(rows, _)| mean(rows, cost_of_row));
         let cost = costs.reduce(sum)?;
+
+        let counted_cost = |row: &ServiceRow| {
+            let mut cost = cost_of_row(row)?;
+            let without_hints = cost.without_hints?;
+            cost.now = Some(without_hints - row.saving_of(without_hints - cost.now?));
+            Some(cost)
+        };
+        let counted = priced
+            .iter()
+            .filter_map(|(rows, _)| mean(rows, counted_cost));
+        let counted = counted.reduce(sum).unwrap_or_default();
 
         let reports = || priced.iter().map(|(_, traffic)| *traffic);
         let all = owners(reports());
@@ -105,11 +114,16 @@ impl TrafficTotals {
             in_zone_share: Stages::default(),
             monthly_cost: cost,
             monthly_saving_from_now: cost.saving(),
-            monthly_saved: cost.without_hints.zip(cost.now).map(|(a, b)| a - b),
+            monthly_saved: counted.without_hints.zip(counted.now).map(|(a, b)| a - b),
             monthly_saving: cost.saving_from_decision(),
             placement_saving: cost.saving_from_decision(),
         })
     }
+}
+
+fn cost_of_row(row: &ServiceRow) -> Option<Stages> {
+    let traffic = row.traffic.as_ref().filter(|_| row.can_have_cost())?;
+    Some(traffic.monthly_cost)
 }
 
 fn sum(a: Stages, b: Stages) -> Stages {

@@ -87,11 +87,11 @@ impl WeightsReport {
             !learns || params.is_some_and(|params| params.has_learned(stored))
         });
 
-        // A start has learned nothing until the load has followed its first step.
+        // A start has learned nothing until samples show the load under its first step.
         let is_guess = learns
             && stored.as_ref().is_some_and(|stored| {
                 stored.tuning().is_before_first_step()
-                    || (stored.tuning().is_start && run.is_in_test())
+                    || (stored.tuning().is_start && run.is_at_first_step())
             });
         let unchanged = unchanged_starting_params(run);
         let is_still_by_capacity = unchanged

@@ -31,6 +31,7 @@ fn ignore_hints(row: &mut ServiceRow) {
     let Some(unhinted) = details.without_hints.in_zone_share else {
         return;
     };
+    details.uncounted_in_zone = None;
     let mut stages = vec![&mut details.now, &mut details.after];
     stages.extend(details.placement.as_mut().map(|it| &mut it.result));
     for stage in stages {

@@ -45,6 +45,9 @@ pub struct Totals {
     pub without_hints: QualityReport,
     /// With the stored hints.
     pub now: QualityReport,
+    /// The traffic in zone that those hints plan beyond `now`, and that does not count yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncounted_in_zone: Option<f64>,
     /// With the decided hints.
     pub after: QualityReport,
     /// With moved pods wherever that is advised.
@@ -95,13 +98,15 @@ impl Totals {
             let overloads = known.clone().filter_map(|row| quality(row).worst_overload);
             QualityReport {
                 worst_overload: overloads.reduce(f64::max),
-                in_zone_share: in_zone(&shares, quality),
+                in_zone_share: weighted_mean(&shares, |row| quality(row).in_zone_share),
             }
         };
+        let uncounted = weighted_mean(&shares, |row| row.uncounted_in_zone.or(Some(0.0)));
         let mut totals = Self {
             basis: weights.basis,
             without_hints: sum(|row| row.without_hints),
             now: sum(|row| row.now),
+            uncounted_in_zone: uncounted.filter(|it| *it > 0.0),
             after: sum(|row| row.after),
             possible: sum(ServiceRow::possible),
             traffic: TrafficTotals::of(services.clone()),
@@ -155,19 +160,21 @@ impl Totals {
     }
 }
 
-/// The mean in-zone share of the rows, each of which comes with its weight. `None` if a row lacks
-/// the figure.
-fn in_zone(rows: &[(&ServiceRow, f64)], quality: fn(&ServiceRow) -> QualityReport) -> Option<f64> {
+/// The mean `figure` of the rows, each of which comes with its weight. `None` if a row lacks it.
+fn weighted_mean(
+    rows: &[(&ServiceRow, f64)],
+    figure: impl Fn(&ServiceRow) -> Option<f64>,
+) -> Option<f64> {
     let mut total = 0.0;
-    let mut in_zone = 0.0;
+    let mut sum = 0.0;
     for (row, weight) in rows {
         total += weight;
-        in_zone += weight * quality(row).in_zone_share?;
+        sum += weight * figure(row)?;
     }
     if total == 0.0 {
         return None;
     }
-    Some(in_zone / total)
+    Some(sum / total)
 }
 
 /// The `namespace/name` of the Services whose load is only uneven.

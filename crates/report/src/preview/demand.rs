@@ -30,8 +30,6 @@ pub(super) struct Demand {
     pub fullest: f64,
     /// What the average pod uses.
     pub mean_cores: f64,
-    /// Its share of the CPU that it is sure of.
-    pub sure_share: f64,
     /// Whether the busiest pod is far above the others with the same hints.
     pub has_hot_pod: bool,
     pub is_capacity_assumed: bool,
@@ -198,7 +196,6 @@ impl Demand {
             containers,
             fullest,
             mean_cores: mean(ready.iter().map(|cpu| cpu.sample.load)),
-            sure_share: mean(ready.iter().map(|cpu| size.sure_share(cpu))),
             has_hot_pod,
             is_capacity_assumed,
             is_idle: loads.is_none(),

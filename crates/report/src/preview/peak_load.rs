@@ -11,11 +11,9 @@ use zonewise_hints::cluster::usage::threads::SEVERAL;
 use zonewise_hints::cluster::usage::utilization::BUSY;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::Cover;
-use zonewise_hints::decide::policy::headroom::spends_spare_cpu;
-use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::floor::EVEN;
-use zonewise_load::{Silence, UNEVEN, pods, spare_percent};
+use zonewise_load::{Silence, UNEVEN, pods};
 
 use super::NoForecast;
 use super::assumption::with_field;
@@ -35,8 +33,6 @@ pub(crate) struct PeakLoad {
     pub busiest: f64,
     /// The one of these two figures that stands for every pod under `PreferSameZone`.
     pub counted: f64,
-    /// Like `counted`, as a share of the CPU that the pods are sure of.
-    sure: f64,
     /// The part of all three figures that comes from pods that are not ready.
     pub unready: f64,
     /// Whether such a pod has no sample, so that the figures lack its part.
@@ -88,21 +84,6 @@ impl PeakLoad {
             && caveats::hiding_load(&service).is_none()
     }
 
-    /// The same load if the weakest pod needs this multiple of the CPU.
-    pub(crate) fn if_slower(mut self, factor: f64) -> Self {
-        self.sure *= factor;
-        self
-    }
-
-    /// The threshold to which the load loop would raise that of the Service in the `snapshot`.
-    pub(crate) fn raised_threshold(&self, snapshot: &Snapshot<'_>) -> Option<Threshold> {
-        let percent = spare_percent(self.sure);
-        if self.is_idle || percent == 0 || !spends_spare_cpu(snapshot) {
-            return None;
-        }
-        Some(Threshold::from_percent(percent))
-    }
-
     /// Whether a pod is nearly full without any hints.
     pub(crate) fn is_busy(&self) -> bool {
         self.busiest >= BUSY - ROUNDING
@@ -144,7 +125,6 @@ impl PeakLoad {
             mean: fullness.mean + unready,
             busiest: busiest + unready,
             counted: counted + unready,
-            sure: counted.max(demand.sure_share * counted / fullness.sampled) + unready,
             unready,
             lacks_unready_sample,
             is_of_limit: !demand.is_capacity_assumed && !demand.is_annotated && !assumes_one_thread,
@@ -176,8 +156,6 @@ pub(super) fn usable_cores(demand: &Demand, peaks: &Peaks, container: &Container
 pub(super) struct Fullness {
     /// That of the average pod, once the traffic has grown to the peaks.
     pub mean: f64,
-    /// That of the average pod of the sample.
-    sampled: f64,
     /// That of the busiest pod of the sample.
     pub busiest: f64,
     /// The one of these two figures that stands for every pod.
@@ -208,7 +186,6 @@ impl Fullness {
         }
         Self {
             mean,
-            sampled: sampled_mean,
             busiest,
             counted,
             unready: share(&|it| it.unready_cores),

@@ -36,16 +36,14 @@ use zonewise_hints::planner::reason::{ReasonName, Skip};
 use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{sentence, share};
-use zonewise_load::{
-    FullPod, ONE_THREAD, Silence, SpreadWait, is_among_idle_pods, no_effect_message,
-};
+use zonewise_load::{FullPod, ONE_THREAD, Silence, SpreadWait, is_among_idle_pods};
 
 use super::change::ServiceChange;
 use super::effect::Effect;
 use super::guess::guesses;
 use super::overlap::{OverlapPlan, OverlapTrial};
 use super::verdict::{ActionVerdict, Choice, MORE_CPU, OPTED_OUT, WhyNoAction};
-use crate::advice::findings::{INVALID_ANNOTATION, NO_EFFECT, NOT_SHOWN, unanswered_message};
+use crate::advice::findings::INVALID_ANNOTATION;
 use crate::advice::output::DoubtReport;
 use crate::cost::Credit;
 use crate::input::recommended::Action;
@@ -133,6 +131,7 @@ fn inherited(survey: &Survey<'_>, planned: &Cluster, now: &Choice) -> Option<Act
     };
     verdict.added_rewrites = rewrites(&then) - rewrites(now);
     verdict.needs_safe_start = then.verdict.needs_safe_start;
+    verdict.raises_threshold = then.verdict.raises_threshold;
     verdict.could_fill_a_pod = then.verdict.why_no_action == Some(WhyNoAction::UnsafeSettings);
     verdict.lacks_forecast = now.measure(survey).is_none();
     let steps = then.in_zone();
@@ -225,6 +224,7 @@ fn judge(
         if_overruled: None,
         left_out: 0.0,
         threads_gain: None,
+        threshold_gain: None,
         credit: Credit::default(),
     })
 }
@@ -305,6 +305,10 @@ impl Subject<'_> {
         }
         if self.uses_overlap && self.row.pressure.is_some() {
             return self.with_full_pod("A pod is nearly full.");
+        }
+        if self.row.trouble == Some(Trouble::Flapping) {
+            let verdict = self.full_record(self.survey).and_then(|it| it.verdict);
+            return ActionVerdict::none(Trouble::FLAPPING, verdict.map_or_default(|it| it.message));
         }
         if let Some(Trouble::DeadPods(_)) = self.row.trouble
             && (self.row.safety_net.is_some() || self.row.category == Category::Hinted)
@@ -459,10 +463,8 @@ impl Subject<'_> {
     /// one. `None` if no step is known to be safe.
     fn in_zone_once_narrowed(&self, present: u8, fixed: u8) -> Option<f64> {
         let plan = self.trial.plan(present)?;
-        let load = self.measure().ok();
-        let raised = load.and_then(|it| it.raised_threshold(self.snapshot));
-        self.trial
-            .in_zone_after(&plan, fixed, self.mean_for_loop()?, raised)
+        let narrowed = self.trial.narrowed(&plan, fixed, self.mean_for_loop()?)?;
+        Some(narrowed.quality.in_zone)
     }
 
     /// Whether the pods' load is known, and a lower one would allow a step from the `present` spread.
@@ -470,9 +472,7 @@ impl Subject<'_> {
         let Some(plan) = self.trial.plan(present) else {
             return false;
         };
-        let if_idle = self
-            .trial
-            .in_zone_after(&plan, self.own_spread(), 0.0, None);
+        let if_idle = self.trial.narrowed(&plan, self.own_spread(), 0.0);
         if_idle.is_some() && self.mean_for_loop().is_some()
     }
 
@@ -495,10 +495,9 @@ impl Subject<'_> {
     ) -> bool {
         // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
         let weakest = load.counted.max(self.mean_for_loop().unwrap_or(0.0));
-        let raised = load.raised_threshold(self.snapshot);
-        let in_zone = self
-            .trial
-            .in_zone_after(even, self.own_spread(), weakest, raised);
+        let narrowed = self.trial.narrowed(even, self.own_spread(), weakest);
+        let in_zone = narrowed.map(|it| it.quality.in_zone);
+        verdict.raises_threshold = narrowed.is_some_and(|it| it.raised.is_some());
         // The loop needs no further action, so the first step leads all the way.
         verdict.first_step = in_zone.or(Some(even.quality.in_zone));
         verdict.end = verdict.first_step;
@@ -672,13 +671,6 @@ impl Subject<'_> {
     }
 
     fn under_overlap(&self) -> ActionVerdict {
-        // The wait has no end, so the totals expect no further gain.
-        if let Some(message) = unanswered_message(self.snapshot) {
-            return ActionVerdict::none(NOT_SHOWN, message);
-        }
-        if self.row.caveat(NO_EFFECT).is_some() {
-            return ActionVerdict::none(NOT_SHOWN, no_effect_message());
-        }
         if self.has_idle_peers {
             let message = format!("Its spread stays, because {}.", SpreadWait::IdlePeer);
             return ActionVerdict::none(Skip::IdlePods.brief(), message);

@@ -8,7 +8,8 @@
 //! take to 135 %. The first step, a spread of 66 %, gives each zone four, which stay at 68 %.
 //!
 //! The forecast follows the steps of the load loop. The first must be safe wherever the clients
-//! are, and each later one under the planned load and its noise. Under `--region-overload`, the pods
+//! are, and each later one under the planned load and its noise. The threshold of each follows the
+//! need, up to the default limit. Under `--region-overload`, the pods
 //! of the smallest region must be able to carry all traffic, because even the first hints then keep
 //! traffic in its region.
 
@@ -16,19 +17,24 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use zonewise_hints::cluster::metadata::need::{Need, RESERVE};
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::input::traffic::{PortTraffic, by_port};
 use zonewise_hints::decide::pipeline::safe_start::{first_value, would_start};
+use zonewise_hints::decide::policy::headroom::{
+    DEFAULT_LIMIT, NET_TARGET, cached_ready_pods, spends_spare_cpu,
+};
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
+use zonewise_hints::settings::Settings;
 use zonewise_hints::trials::Stripping;
 use zonewise_load::{
-    MARGIN, STEPS, TEST_RESERVE, TESTS, step_overload, would_be_busy, would_be_nearly_busy_from,
+    FIRST_STEPS, MARGIN, STEPS, float, step_overload, would_be_busy, would_be_nearly_busy_from,
 };
 
 use crate::preview::{FULL, PeakLoad};
@@ -40,6 +46,8 @@ use crate::trials::dry_run::DryRun;
 pub(super) struct OverlapPlan {
     /// In percent.
     pub spread: u8,
+    /// The threshold, if the load loop has raised the default one.
+    pub raised: Option<Threshold>,
     /// Under the Service's weights.
     pub quality: Quality,
     /// A pod's load as a multiple of the average, if all clients are in the worst zone.
@@ -66,7 +74,7 @@ impl OverlapPlan {
         let growth = self.crowding / present.crowding;
         let overload = if present.spread == EVEN {
             // An even load does not show where the clients are, so all may be in one zone.
-            growth - 1.0 + TEST_RESERVE
+            growth - 1.0
         } else {
             // The load shows them only up to its noise, which counts more with fewer pods.
             let planned = self.quality.worst_overload;
@@ -76,33 +84,26 @@ impl OverlapPlan {
         gains && !would_be_busy(weakest, overload)
     }
 
-    /// `None` if the address type gets no hints.
-    fn of(run: &DryRun<'_>, spread: u8) -> Option<Self> {
-        Self::in_snapshot(run, &with_fixed_spread(run, spread)?, spread)
-    }
-
-    /// Like [`Self::of`], once the load loop has `raised` the threshold.
-    fn with_spare_cpu(run: &DryRun<'_>, spread: u8, raised: Threshold) -> Option<Self> {
-        let mut service = run.record()?.clone();
-        service.annotations.spread = Some(Ok(spread));
-        service.annotations.threshold = Some(Ok(raised));
-        let snapshot = with_fixed_spread(run, spread)?.with_service(service);
-        Self::in_snapshot(run, &snapshot, spread)
-    }
-
-    /// Like [`Self::of`], for a `spread` of the load loop above the `fixed` one. The two differ only
-    /// where there are regions, which the loop's spread joins.
-    fn of_step(run: &DryRun<'_>, spread: u8, fixed: u8) -> Option<Self> {
-        if spread == fixed || run.snapshot.capacity().regions().is_none() {
-            return Self::of(run, spread);
+    /// For a `spread` of the load loop, at or above the `fixed` one. The two kinds differ only where
+    /// there are regions, which the loop's spread joins. `None` if the address type gets no hints.
+    fn of(run: &DryRun<'_>, spread: u8, fixed: u8, raised: Option<Threshold>) -> Option<Self> {
+        let mut snapshot = with_fixed_spread(run, spread)?;
+        if spread != fixed && run.snapshot.capacity().regions().is_some() {
+            snapshot = with_fixed_spread(run, fixed)?;
+            let tuning = Tuning {
+                spread,
+                ..Tuning::START
+            };
+            let stored = first_value(&snapshot, &run.weights())?.with_tuning(tuning);
+            snapshot = snapshot.with_stored(Some(stored));
         }
-        let snapshot = with_fixed_spread(run, fixed)?;
-        let tuning = Tuning {
-            spread,
-            ..Tuning::START
-        };
-        let stored = first_value(&snapshot, &run.weights())?.with_tuning(tuning);
-        Self::in_snapshot(run, &snapshot.with_stored(Some(stored)), spread)
+        if let Some(raised) = raised {
+            let mut service = snapshot.service()?.service.as_deref()?.clone();
+            service.annotations.threshold = Some(Ok(raised));
+            snapshot = snapshot.with_service(service);
+        }
+        let plan = Self::in_snapshot(run, &snapshot, spread)?;
+        Some(Self { raised, ..plan })
     }
 
     fn in_snapshot(run: &DryRun<'_>, snapshot: &Snapshot<'_>, spread: u8) -> Option<Self> {
@@ -121,6 +122,7 @@ impl OverlapPlan {
         let first_write = run.snapshot.with_service(opted_in.clone());
         Some(Self {
             spread,
+            raised: None,
             quality: settled.quality,
             crowding: crowding(&ports),
             pods: ports.iter().map(|it| it.endpoints.len() as u64).max()?,
@@ -156,12 +158,29 @@ fn is_safe(load: &PeakLoad, crowding: f64) -> bool {
         && load.busiest * crowding < FULL
 }
 
+/// The threshold that follows the need of pods with this `fullness`, up to a `limit` in percent.
+/// `None` unless it raises the default one.
+pub(super) fn raised_threshold(
+    snapshot: &Snapshot<'_>,
+    settings: &Settings,
+    fullness: f64,
+    limit: u8,
+) -> Option<Threshold> {
+    let pods = cached_ready_pods(snapshot, settings);
+    let need = Need::of(RESERVE * fullness / NET_TARGET * float(pods));
+    let threshold = need.threshold(pods).min(Threshold::from_percent(limit));
+    Some(threshold).filter(|it| *it > settings.threshold && spends_spare_cpu(snapshot))
+}
+
+/// A spread of the load loop, the fixed one, and the raised threshold.
+type Step = (u8, u8, Option<Threshold>);
+
 /// Plans one Service with Overlap.
 pub(super) struct OverlapTrial<'a> {
     /// One for each address type.
     runs: &'a [DryRun<'a>],
-    /// By the spread and the fixed one. Several rules ask for the same plan.
-    steps: RefCell<BTreeMap<(u8, u8), Option<OverlapPlan>>>,
+    /// Several rules ask for the same plan.
+    steps: RefCell<BTreeMap<Step, Option<OverlapPlan>>>,
 }
 
 impl<'a> OverlapTrial<'a> {
@@ -172,22 +191,18 @@ impl<'a> OverlapTrial<'a> {
 
     /// The plan under a `spread` in percent, once the load loop adds none of its own.
     pub(super) fn plan(&self, spread: u8) -> Option<OverlapPlan> {
-        self.step(spread, spread)
+        self.step(spread, spread, None)
     }
 
     /// The plan once the load loop has narrowed its `spread` so far toward the `fixed` one.
-    fn step(&self, spread: u8, fixed: u8) -> Option<OverlapPlan> {
-        let plan = || self.of_all_types(|run| OverlapPlan::of_step(run, spread, fixed));
+    fn step(&self, spread: u8, fixed: u8, raised: Option<Threshold>) -> Option<OverlapPlan> {
+        let plan = || {
+            let runs = self.runs.iter();
+            let plans = runs.filter_map(|run| OverlapPlan::of(run, spread, fixed, raised));
+            plans.reduce(|all, next| all.with_other_type(&next))
+        };
         let mut steps = self.steps.borrow_mut();
-        *steps.entry((spread, fixed)).or_insert_with(plan)
-    }
-
-    fn of_all_types(
-        &self,
-        plan: impl Fn(&DryRun<'_>) -> Option<OverlapPlan>,
-    ) -> Option<OverlapPlan> {
-        let plans = self.runs.iter().filter_map(plan);
-        plans.reduce(|all, next| all.with_other_type(&next))
+        *steps.entry((spread, fixed, raised)).or_insert_with(plan)
     }
 
     /// The hints of the webhook's safe start. `None` if the Service would get none, or if they
@@ -201,46 +216,48 @@ impl<'a> OverlapTrial<'a> {
         None
     }
 
-    /// The traffic in zone once the load loop has narrowed the plan `from` toward the `fixed`
-    /// spread, as far as its steps are safe for the `weakest` pod, which uses that share of its
-    /// capacity with the average traffic. Spare CPU may have `raised` the threshold by then. `None`
-    /// if it takes no step.
-    pub(super) fn in_zone_after(
+    /// The plan once the load loop has narrowed the one `from` toward the `fixed` spread, as far as
+    /// its steps are safe for the `weakest` pod, which uses that share of its capacity with the
+    /// average traffic. `None` if it takes no step.
+    pub(super) fn narrowed(
         &self,
         from: &OverlapPlan,
         fixed: u8,
         weakest: f64,
-        raised: Option<Threshold>,
-    ) -> Option<f64> {
+    ) -> Option<OverlapPlan> {
+        self.narrowed_under(DEFAULT_LIMIT, from, fixed, weakest)
+    }
+
+    /// The same if the threshold follows the need up to another `limit` in percent.
+    pub(super) fn narrowed_under(
+        &self,
+        limit: u8,
+        from: &OverlapPlan,
+        fixed: u8,
+        weakest: f64,
+    ) -> Option<OverlapPlan> {
         if !from.learns {
             return None;
         }
+        let run = self.runs.first()?;
+        let raised = raised_threshold(run.snapshot, run.settings, weakest, limit);
+        let safe_step = |spread: u8, present: &OverlapPlan| {
+            let step = self.step(spread.max(fixed), fixed, raised)?;
+            let is_narrower = step.spread < present.spread;
+            Some(step).filter(|it| is_narrower && it.is_safe_step_from(present, weakest))
+        };
+
         let mut present = *from;
         if from.spread == EVEN {
-            let tests = TESTS.into_iter().filter(|it| *it > fixed).chain([fixed]);
-            let mut plans = tests.filter_map(|it| self.step(it, fixed));
-            present = plans.find(|it| it.is_safe_step_from(from, weakest))?;
+            let first_steps = FIRST_STEPS.into_iter().filter(|it| *it > fixed);
+            present = first_steps
+                .chain([fixed])
+                .find_map(|it| safe_step(it, from))?;
         }
-        // The plan of a step can be less even than that of a later one, so all are tried.
-        for spread in STEPS.map(|it| it.max(fixed)) {
-            if spread < present.spread
-                && let Some(step) = self.step(spread, fixed)
-                && step.is_safe_step_from(&present, weakest)
-            {
-                present = step;
-            }
-        }
-        if let Some(raised) = raised
-            && let Some(step) =
-                self.of_all_types(|run| OverlapPlan::with_spare_cpu(run, fixed, raised))
-            && step.is_safe_step_from(&present, weakest)
-        {
+        while let Some(step) = STEPS.iter().rev().find_map(|it| safe_step(*it, &present)) {
             present = step;
         }
-        if present.spread == from.spread {
-            return None;
-        }
-        Some(present.quality.in_zone)
+        Some(present).filter(|it| it.spread < from.spread)
     }
 
     /// Like [`OverlapPlan::crowding`], for the hints that zonewise decides without any change.

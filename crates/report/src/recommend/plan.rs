@@ -14,6 +14,7 @@ use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::decide::policy::headroom::DEFAULT_LIMIT;
 use zonewise_hints::decide::policy::{NetSwitch, Policy};
 use zonewise_hints::picks::{Picks, Sizes};
 use zonewise_hints::planner::heuristic::Heuristic;
@@ -23,6 +24,7 @@ use zonewise_hints::trials::MIN_CHANGE;
 
 use super::choice::choose;
 use super::effect::Effect;
+use super::overlap::raised_threshold;
 use super::rank;
 use super::verdict::Choice;
 use crate::input::filter::Filter;
@@ -298,14 +300,16 @@ fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNo
     None
 }
 
-/// The forecast has even clients. Uneven ones can exceed even the threshold for spare CPU.
+/// The forecast has even clients. Uneven ones can exceed even the raised threshold.
 fn is_too_uneven(survey: &Survey<'_>, planned: &Snapshot<'_>, choice: &Choice) -> bool {
     let Some(overload) = choice.row.measured_overload().filter(|_| choice.row.uneven) else {
         return false;
     };
     // Without a safe start, the load loop suspects the busiest pods of being slow.
-    let load = choice.measure(survey);
-    let raised = load.and_then(|it| it.if_slower(1.0 + overload).raised_threshold(planned));
+    let raised = choice.measure(survey).and_then(|load| {
+        let weakest = load.counted * (1.0 + overload);
+        raised_threshold(planned, survey.settings, weakest, DEFAULT_LIMIT)
+    });
     raised.is_none_or(|it| overload > it.as_fraction())
 }
 

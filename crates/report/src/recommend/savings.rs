@@ -61,6 +61,8 @@ pub struct Gains {
     pub past: Option<Gain>,
     /// With the stored hints.
     pub now: Gain,
+    /// What those hints plan on top, and what does not count yet.
+    pub uncounted: Gain,
     /// The most that a limit on the age of connections would add.
     pub connection_age: Gain,
     /// The same for a setting that makes the data plane follow hints safely.
@@ -198,7 +200,7 @@ impl SavingReport {
 }
 
 /// The dollars a month if all bytes of the Service crossed zones. `None` if they are free.
-fn cost_of_all_bytes(survey: &Survey<'_>, service: &str) -> Option<f64> {
+pub(super) fn cost_of_all_bytes(survey: &Survey<'_>, service: &str) -> Option<f64> {
     let bytes = survey.traffic?.bytes(service)?;
     let price = Price(bytes.report.price_per_gb);
     if price.per_gb() == 0.0 {
@@ -215,6 +217,10 @@ impl Entry {
             now: Gain {
                 in_zone: weight * self.credit.in_zone,
                 dollars: all.and(self.credit.monthly_dollars),
+            },
+            uncounted: Gain {
+                in_zone: weight * self.credit.uncounted,
+                dollars: all.map(|it| it * self.credit.uncounted),
             },
             weight,
             ..Gains::default()
@@ -243,6 +249,7 @@ impl Gains {
     fn all(&mut self) -> impl Iterator<Item = &mut Gain> {
         let always = [
             &mut self.now,
+            &mut self.uncounted,
             &mut self.connection_age,
             &mut self.data_plane,
             &mut self.more_pods,

@@ -8,8 +8,8 @@ use super::choice::choose;
 use super::verdict::{Choice, ThreadsGain};
 use crate::input::survey::Survey;
 
-/// So much more in zone is worth a statement about the pods' threads.
-const CLEARLY_MORE: f64 = 0.1;
+/// So much more in zone is worth a setting that only the Service's owner can judge.
+pub(super) const CLEARLY_MORE: f64 = 0.1;
 
 /// `None` unless the Service of the `choice` would keep clearly more in zone.
 pub(super) fn threads_gain(

@@ -59,6 +59,8 @@ pub(super) struct ActionVerdict {
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
     pub lacks_forecast: bool,
+    /// Whether the forecast lets the load loop raise the default threshold.
+    pub raises_threshold: bool,
     /// Whether the Service has the action only because its Namespace gets the annotation.
     pub is_incidental: bool,
     /// Whether the first hints of an inherited Overlap would be unsafe.
@@ -172,6 +174,7 @@ pub(super) struct Choice {
     /// The part of all CPU that its pods use, as far as they count in no share.
     pub left_out: f64,
     pub threads_gain: Option<ThreadsGain>,
+    pub threshold_gain: Option<ThresholdGain>,
     pub credit: Credit,
 }
 
@@ -232,7 +235,7 @@ impl Choice {
             return None;
         }
         let mut now = self.row.now.in_zone_share?;
-        let mut decided = self.row.after.in_zone_share?;
+        let mut decided = self.row.planned_in_zone?;
         if self.row.ignored_hints_caveat().is_some() {
             now = self.row.without_hints.in_zone_share?;
             decided = now;
@@ -272,6 +275,18 @@ impl Steps {
 #[serde(rename_all = "camelCase")]
 pub struct ThreadsGain {
     /// The part of the traffic that would also stay in zone.
+    pub in_zone: f64,
+    /// The dollars a month that this would save. `None` without bytes.
+    pub monthly_saving: Option<f64>,
+}
+
+/// What a threshold above the default limit would add to the figures in the end.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ThresholdGain {
+    /// The value for `zonewise.dev/overload-threshold`, as a fraction.
+    pub threshold: f64,
+    /// The part of the Service's traffic that would also stay in zone.
     pub in_zone: f64,
     /// The dollars a month that this would save. `None` without bytes.
     pub monthly_saving: Option<f64>,

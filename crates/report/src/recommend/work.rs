@@ -18,7 +18,6 @@ use zonewise_load::is_among_idle_pods;
 
 use super::overlap::OverlapTrial;
 use super::verdict::{Choice, WhyNoAction};
-use crate::advice::findings::NO_EFFECT;
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::lists::bypassed::bypass_caveat;
@@ -66,7 +65,7 @@ pub(super) fn after_loop(survey: &Survey<'_>, row: &ServiceRow) -> Option<Prospe
     let name = row.key();
     let service = Candidate::new(survey, &name, row)?;
     let work = service.work()?;
-    let mut reached = row.now.in_zone_share?;
+    let mut reached = row.now.in_zone_share? + row.uncounted_in_zone.unwrap_or(0.0);
     if row.ignored_hints_caveat().is_some() {
         reached = row.without_hints.in_zone_share?;
     } else if work == Work::MorePods && row.category == Category::Hinted {
@@ -130,10 +129,7 @@ impl<'a> Candidate<'a> {
         let signs = self
             .survey
             .signs(self.name, self.snapshot.service()?.slices.iter());
-        let waits_for_clients = self.snapshot.unanswered() > 0
-            || self.row.caveat(NO_EFFECT).is_some()
-            || signs.has_idle_peers(self.snapshot.tuning());
-        if waits_for_clients {
+        if signs.has_idle_peers(self.snapshot.tuning()) {
             return Some(Work::ConnectionAge);
         }
         Some(Work::MorePods)
@@ -160,7 +156,7 @@ impl<'a> Candidate<'a> {
             return needed;
         }
 
-        // The leader knows more than a follower or a command, such as that a step had no effect.
+        // The leader knows more than a follower or a command.
         let policy = Policy::of(&self.snapshot, self.name, self.survey.settings);
         match policy.pick {
             Some(Pick::Skipped(Skip::Waiting) | Pick::Placed) | None => {}
@@ -188,7 +184,7 @@ impl<'a> Candidate<'a> {
     /// The traffic in zone after the loop's last safe step. `None` if the load is unknown.
     fn once_narrowed(&self) -> Option<f64> {
         let (spread, fixed) = (self.snapshot.tuning().spread, self.snapshot.fixed_spread());
-        let decided = self.row.after.in_zone_share?;
+        let decided = self.row.planned_in_zone?;
         if spread <= fixed {
             // The row does not count a safe start that has yet to be stored, but the loop ends it.
             return Some(self.planned()?.max(decided));
@@ -197,8 +193,8 @@ impl<'a> Candidate<'a> {
         let runs = self.survey.dry_runs(&self.snapshot, self.name);
         let trial = OverlapTrial::new(&runs);
         let present = trial.plan(spread)?;
-        let narrowed = trial.in_zone_after(&present, fixed, mean, None);
-        Some(narrowed.unwrap_or(present.quality.in_zone))
+        let narrowed = trial.narrowed(&present, fixed, mean);
+        Some(narrowed.unwrap_or(present).quality.in_zone)
     }
 
     /// Whether one pod does far more than the others, as with few lasting connections.
@@ -235,7 +231,7 @@ impl<'a> Candidate<'a> {
 
 fn remedy_for(skip: Skip) -> Option<Work> {
     match skip {
-        Skip::OpenConnections | Skip::IdlePods | Skip::NoEffect => Some(Work::ConnectionAge),
+        Skip::OpenConnections | Skip::IdlePods => Some(Work::ConnectionAge),
         Skip::DataPlane => Some(Work::DataPlane),
         Skip::NoGain => Some(Work::MorePods),
         _ => None,

@@ -58,6 +58,7 @@ impl Diagnosis {
         let problem = |message: &str| Self::new(Condition::Problem, message.into());
         Some(match row.trouble {
             Some(Trouble::Overload) => Self::of_overload(run, row, now, advice, &load),
+            Some(Trouble::Flapping) => problem(&flapping(run)?),
             Some(Trouble::FaultyHints) => problem(fault(run, row)),
             Some(Trouble::DeadPods(pods)) => problem(&format!(
                 "Kubernetes still sends traffic to {}. Check the pods' probes and their nodes.",
@@ -159,6 +160,16 @@ impl Diagnosis {
     }
 }
 
+/// `None` unless the pods of a zone keep losing and regaining readiness.
+fn flapping(run: &DryRun<'_>) -> Option<String> {
+    let zone = run.cpu.flapping_zone.as_ref()?;
+    Some(format!(
+        "The pods in {zone} keep losing and regaining readiness, so zonewise spreads the traffic. \
+         Something other than CPU may limit them, such as their workers. Raise that limit, or add \
+         pods."
+    ))
+}
+
 /// Why a Service without a problem is not known to be healthy, if so.
 fn unknown_load(run: &DryRun<'_>, row: &ServiceRow, load: &str) -> Option<&'static str> {
     let may_be_full = |pods: Utilization| pods.mean_fullness().is_none_or(|mean| mean > BUSY);
@@ -182,18 +193,10 @@ fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
             "some pods work while others are idle, so zonewise takes no further step. Probably \
              only an elected pod listens, or clients keep their connections."
         }
-        _ if run.is_in_test() => {
-            "the Service is at its first step, which counts as no saving. If it stays there, \
-             clients probably keep their connections or pick pods themselves."
-        }
-        _ if run.snapshot.unanswered() > 0 => {
-            "the load has yet to follow the last step, which counts as no saving. Clients probably \
-             keep their connections."
-        }
         Some(Reason::Skipped(Skip::Waiting)) => {
             "the Service has no hints until the leader picks it. If that lasts, run zonewise check."
         }
-        Some(Reason::Skipped(Skip::RewriteLimit | Skip::NoEffect)) => {
+        Some(Reason::Skipped(Skip::RewriteLimit)) => {
             "the Service has no hints, because others have used up the limit on rewrites."
         }
         _ if run.net().is_some() && run.snapshot.invalid_mode().is_some() => {

@@ -20,9 +20,11 @@ impl ServiceRow {
         let service = self.key();
         let load = survey.loads.load(&service);
         let cpu = survey.loads.cpu(&service);
+        let is_overloaded = has_overload(cpu.pods, self.measured.as_deref());
+        let is_flapping = !is_overloaded && cpu.flapping_zone.is_some();
         if self.pressure != cpu.pods.and_then(|it| it.pressure)
-            || has_overload(cpu.pods, self.measured.as_deref())
-                != (self.trouble == Some(Trouble::Overload))
+            || is_overloaded != (self.trouble == Some(Trouble::Overload))
+            || is_flapping != (self.trouble == Some(Trouble::Flapping))
         {
             return None;
         }

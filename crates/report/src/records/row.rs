@@ -12,10 +12,11 @@ use zonewise_hints::decide::{Decision, Verdict};
 use zonewise_hints::planner::reason::{Reason, ReasonName};
 use zonewise_hints::settings::Mode;
 use zonewise_hints::trials::MIN_CHANGE;
-use zonewise_hints::words::{Keyword, count};
+use zonewise_hints::words::{Keyword, count, share};
 use zonewise_load::has_headroom;
 
 use super::category::Category;
+use super::counting::{Counting, has_unknown_share};
 use super::facts::{AddedRewrites, Labels, ObjectFault, Size, has_hint_problem};
 use super::trouble::{Trouble, dead_pods};
 use crate::advice::Advice;
@@ -74,6 +75,12 @@ pub struct ServiceRow {
     /// The cause of `problem`.
     #[serde(skip)]
     pub(crate) trouble: Option<Trouble>,
+    /// The traffic in zone with the decided hints, once all of their gain counts.
+    #[serde(skip)]
+    pub(crate) planned_in_zone: Option<f64>,
+    /// Whether any gain depends on the unknown share of a zone without pods.
+    #[serde(skip)]
+    pub(super) has_unknown_share: bool,
 }
 
 impl Deref for ServiceRow {
@@ -110,6 +117,9 @@ pub struct RowDetails {
     pub without_hints: QualityReport,
     /// With the stored hints. Includes ignored slices, because kube-proxy reads them.
     pub now: QualityReport,
+    /// The traffic in zone that the stored hints plan beyond `now`, and that does not count yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncounted_in_zone: Option<f64>,
     /// With the decided hints, even if mode `Observe` does not write them.
     pub after: QualityReport,
     /// Whether the decided hints differ from the stored hints.
@@ -186,23 +196,12 @@ impl ServiceRow {
             None => (now.effect(run), after.effect(run)),
         };
         let without_hints = now.report_without_hints();
-        let policy = &run.policy;
-        let count_only_answered = |report: &mut QualityReport| {
-            if let Some(planned) = &mut report.in_zone_share
-                && let Some(without_hints) = without_hints.in_zone_share
-            {
-                *planned = policy.answered_share(run.snapshot, *planned, without_hints);
-            }
-        };
-        count_only_answered(&mut after_effect);
-        count_only_answered(&mut now_effect);
-        // The stored hints are those of a first step, even if other settings are about to end it.
-        if run.needs_write && run.snapshot.tuning().is_test {
-            now_effect.in_zone_share = without_hints.in_zone_share;
-        }
+        let counting = Counting::new(run, without_hints);
+        let uncounted_in_zone = counting.take_uncounted(&mut now_effect);
+        let uncounted_after = counting.take_uncounted(&mut after_effect).unwrap_or(0.0);
         let mut placement = advice.placement().map(Box::new);
         if let Some(placement) = &mut placement {
-            count_only_answered(&mut placement.result);
+            counting.take_uncounted(&mut placement.result);
         }
         let details = RowDetails {
             address_type: run.address_type.as_str().into(),
@@ -216,6 +215,7 @@ impl ServiceRow {
             ready_endpoints: after.ready,
             without_hints,
             now: now_effect,
+            uncounted_in_zone,
             after: after_effect,
             changes: run.before != run.after,
             drifted,
@@ -234,6 +234,8 @@ impl ServiceRow {
             pressure,
             has_hint_problem,
             trouble,
+            planned_in_zone: after_effect.in_zone_share.map(|it| it + uncounted_after),
+            has_unknown_share: has_unknown_share(run, now),
             ..Self::of(run.service, details)
         };
         let why = why(run, &row, advice, dead_pods(run, after));
@@ -247,7 +249,9 @@ impl ServiceRow {
             details.why = gaps::brief(gap).into();
             details.without_hints = QualityReport::default();
             details.now = QualityReport::default();
+            details.uncounted_in_zone = None;
             details.after = QualityReport::default();
+            row.planned_in_zone = None;
         }
         row.labels = Labels {
             preview: row.is_preview(),
@@ -273,6 +277,7 @@ impl ServiceRow {
             ready_endpoints: 0,
             without_hints: QualityReport::default(),
             now: QualityReport::default(),
+            uncounted_in_zone: None,
             after: QualityReport::default(),
             changes: false,
             drifted: false,
@@ -305,6 +310,8 @@ impl ServiceRow {
             pressure: None,
             has_hint_problem: false,
             trouble: None,
+            planned_in_zone: None,
+            has_unknown_share: false,
             size: Size::default(),
         }
     }
@@ -453,6 +460,10 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
         parts.push(&dead);
     }
 
+    if row.trouble == Some(Trouble::Flapping) {
+        parts.push(Trouble::FLAPPING);
+    }
+
     if row.loses_by_decision() {
         parts.push("less stays in zone");
     }
@@ -477,6 +488,10 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     }
     parts.extend(brief.as_deref());
     parts.extend(action.as_deref());
+    let uncounted = format!("{} more not yet counted", share(row.uncounted_in_zone));
+    if row.uncounted_in_zone.is_some() {
+        parts.push(&uncounted);
+    }
     if parts.is_empty() && run.has_raised_threshold() {
         parts.push("threshold raised for spare CPU");
     } else if parts.is_empty()

@@ -111,9 +111,7 @@ impl ServiceReport {
     pub fn weights_sentences(&self) -> Vec<String> {
         let provisional = match &self.spread {
             Some(it) if it.starting => "Shares are provisional until the start has ended.",
-            Some(it) if it.first_step => {
-                "Shares are provisional until the load has followed the hints."
-            }
+            Some(it) if it.first_step => "Shares are provisional until the first step has ended.",
             _ => return self.weights.sentences(),
         };
         // A caller that does not count can be the cause of the start.

@@ -17,7 +17,6 @@ use zonewise_hints::words::{at_least_of_pods, share};
 use zonewise_load::would_be_nearly_busy;
 
 use super::row::ServiceRow;
-use crate::advice::findings::UNANSWERED_GAIN;
 use crate::trials::command;
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::QualityReport;
@@ -68,7 +67,7 @@ impl SpreadReport {
             fixed,
             safe: SafeSpread::of(run, row, ports_differ),
             starting: of_loop.is_start,
-            first_step: run.is_in_test(),
+            first_step: run.is_at_first_step(),
         })
     }
 
@@ -84,17 +83,12 @@ impl SpreadReport {
             ));
         }
         if let Some(safe) = &self.safe {
-            // The row leaves out what the load has yet to show, and so can't be compared with a plan.
-            let mut present = String::new();
-            if !self.first_step && row.caveat(UNANSWERED_GAIN).is_none() {
-                let in_zone = share(row.after.in_zone_share);
-                present = format!("{in_zone} with the present settings and ");
-            }
             sentences.push(format!(
                 "At today's load, no move of the clients can make a pod busy with {SPREAD}={}% or more. That keeps {} in \
-                 zone, against {present}{} without hints.",
+                 zone, against {} with the present settings and {} without hints.",
                 safe.percent,
                 share(safe.result.in_zone_share),
+                share(row.planned_in_zone),
                 share(row.without_hints.in_zone_share)
             ));
         }

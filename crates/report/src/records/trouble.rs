@@ -14,6 +14,8 @@ use crate::trials::figures::ServiceFigures;
 pub(crate) enum Trouble {
     /// A pod lacks headroom, or is far above the average and may lack it.
     Overload,
+    /// The pods of one zone keep losing and regaining readiness.
+    Flapping,
     /// So many endpoints count as ready although they are dead.
     DeadPods(usize),
     /// The stored or the decided hints are a problem at any load.
@@ -23,6 +25,9 @@ pub(crate) enum Trouble {
 }
 
 impl Trouble {
+    /// [`Self::Flapping`] in a few words.
+    pub(crate) const FLAPPING: &str = "pods keep losing readiness";
+
     /// `after` has the figures of the decided hints.
     pub(super) fn of(
         run: &DryRun<'_>,
@@ -35,6 +40,8 @@ impl Trouble {
         let dead_pods = dead_pods(run, after);
         if has_overload(run.cpu.pods, measured) {
             Some(Self::Overload)
+        } else if run.cpu.flapping_zone.is_some() {
+            Some(Self::Flapping)
         } else if dead_pods > 0 && run.is_proxied() {
             Some(Self::DeadPods(dead_pods))
         } else if has_faulty_hints {

@@ -1,7 +1,6 @@
 //! Applies decisions to the slices of one Service in memory, until they stop changing.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use zonewise_files::Problem;
@@ -330,8 +329,8 @@ impl<'a> DryRun<'a> {
     }
 
     /// Whether the hints are those of the load loop's first step from equal hints.
-    pub fn is_in_test(&self) -> bool {
-        self.policy.is_in_test(self.snapshot)
+    pub fn is_at_first_step(&self) -> bool {
+        self.policy.is_at_first_step(self.snapshot)
     }
 
     /// Whether `--traffic-distribution` would replace Kubernetes' hints.
@@ -355,17 +354,6 @@ impl<'a> DryRun<'a> {
         let params = self.overall.params.as_ref()?;
         let stored = self.snapshot.service()?.stored_weights();
         stored.filter(|it| params.has_learned(it))
-    }
-
-    /// When a command read its samples, if they show pods that are not idle.
-    pub fn sampled_with_traffic_at(&self) -> Option<Timestamp> {
-        self.survey.loads.load(self.service)?.measurement.ok()?;
-        Some(self.survey.sampling?.read_at(self.service))
-    }
-
-    /// How often the leader reads the load, if a command has seen the installation set that.
-    pub fn load_window(&self) -> Option<Duration> {
-        self.survey.platform.load_window
     }
 
     /// Whether the load loop has raised the threshold.

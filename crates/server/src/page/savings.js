@@ -7,7 +7,7 @@ import { card, count, share } from "./parts.js";
 
 /**
  * @typedef {{inZone: number, dollars: number | null}} Gain
- * @typedef {{past: Gain | null, now: Gain, connectionAge: Gain, dataPlane: Gain, morePods: Gain}} Gains
+ * @typedef {{past: Gain | null, now: Gain, uncounted: Gain, connectionAge: Gain, dataPlane: Gain, morePods: Gain}} Gains
  * @typedef {object} Savings the answer of `/api/v1/savings`
  * @property {Gains} total
  * @property {(Gains & {namespace: string})[]} [namespaces] absent in an error
@@ -21,6 +21,9 @@ const MAX_NAMESPACES = 10;
 
 /** @type {Column[]} */
 const REMEDIES = [["connectionAge", "With a connection age limit"], ["dataPlane", "With a data plane setting"], ["morePods", "With more pods"]];
+
+/** @type {Column} */
+const UNCOUNTED = ["uncounted", "Planned, not yet counted"];
 
 /** @param {Gain | null} gain */
 const isAny = (gain) => Math.max(Math.abs(gain?.inZone ?? 0), Math.abs(gain?.dollars ?? 0)) > 1e-9;
@@ -69,8 +72,10 @@ export function savingsCard(savings, app) {
   const { total, namespaces, pastSeconds } = savings;
   if (namespaces.length === 0 && pastSeconds == null && !savings.pastProblem) return null;
 
+  /** @param {Column} column */
+  const isUsed = ([key]) => namespaces.some((it) => isAny(it[key]));
   /** @type {Column[]} */
-  const columns = [["now", "Saving now"], ...REMEDIES.filter(([key]) => namespaces.some((it) => isAny(it[key])))];
+  const columns = [["now", "Saving now"], ...[UNCOUNTED, ...REMEDIES].filter(isUsed)];
   if (pastSeconds != null) columns.unshift(["past", `Saved in ${period(pastSeconds)}`]);
   /** @type {(name: unknown, gains: Gains) => unknown} */
   const row = (name, gains) => h("tr", h("th", { scope: "row" }, name), columns.map(([key]) => h("td", amount(gains[key], total[key]))));
@@ -78,8 +83,9 @@ export function savingsCard(savings, app) {
   const shown = app.params.namespaces === "all" ? namespaces : namespaces.slice(0, MAX_NAMESPACES);
   const hidden = namespaces.length - shown.length;
   const unit = total.now.dollars == null ? "as shares of the traffic" : "in dollars a month";
-  const forecast = columns.at(-1)?.[0] === "now" ? "" : " Each remedy has the most that it would add.";
-  return card("Savings", `Against Kubernetes' own routing, ${unit}.${forecast}`,
+  const counting = isUsed(UNCOUNTED) ? " A gain counts once half of a Service's pods have been replaced." : "";
+  const forecast = REMEDIES.some(isUsed) ? " Each remedy has the most that it would add." : "";
+  return card("Savings", `Against Kubernetes' own routing, ${unit}.${counting}${forecast}`,
     h("div.scroll", { tabindex: 0, role: "region", "aria-label": "Savings by Namespace" },
       h("table.rows.savings",
         h("thead", h("tr", ["Namespace", ...columns.map(([, name]) => name)].map((name) => h("th", { scope: "col" }, name)))),

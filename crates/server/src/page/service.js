@@ -120,6 +120,7 @@ function figures(service, cost) {
   return h("dl.figures",
     figure("Traffic in zone", inZone,
       h("p", `Planned, ${when}${service.portsDiffer ? ", on the worst port" : ""}`),
+      service.uncountedInZone && h("p", `Another ${share(service.uncountedInZone)} planned, not yet counted`),
       !planned.includes(without) && h("p", `${without} without hints`)),
     fullestPod(service.safetyNet) ?? aboveAverage,
     cost,

@@ -223,6 +223,8 @@ fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
         }
     }
 
+    render::uncounted(out, row.uncounted_in_zone, Indent::BLOCK)?;
+
     if let Some(caveat) = row.ignored_hints_caveat() {
         let summary = &caveat.summary;
         let text = format!(

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use zonewise_client::prometheus::peaks::Peaks;
 use zonewise_files::Problem;
-use zonewise_hints::cluster::metadata::annotations::THREADS;
+use zonewise_hints::cluster::metadata::annotations::{OVERLOAD_THRESHOLD, THREADS};
 use zonewise_hints::picks::Weighing;
 use zonewise_hints::settings::{Mode, WeightsFrom};
 use zonewise_hints::words;
@@ -175,6 +175,7 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         names(ServiceAction::lacks_history),
     ));
     caveats.extend(of_threads(recommendation));
+    caveats.extend(of_threshold(recommendation));
     if let Some(names) = names(ServiceAction::assumes_capacity) {
         caveats.push(format!(
             "No CPU limit, so the headroom is a guess: {names}."
@@ -227,6 +228,36 @@ fn of_threads(recommendation: &Recommendation) -> Option<String> {
         "{guess} On the Services or their Namespaces, that statement {added}. It is false for \
          Node.js, and for Python or Ruby with one worker. Hints could then fill pods."
     ))
+}
+
+/// The headroom that the raised threshold needs, and what a higher one would add.
+fn of_threshold(recommendation: &Recommendation) -> Vec<String> {
+    let mut caveats = Vec::new();
+    if recommendation.services.iter().any(|it| it.raises_threshold) {
+        caveats.push(format!(
+            "Under Overlap, a pod needs a quarter of headroom in whatever limits it, CPU or not, \
+             unless you lower {OVERLOAD_THRESHOLD}."
+        ));
+    }
+
+    let gains = recommendation.services.iter().filter_map(|service| {
+        let gain = service.threshold_gain?;
+        let mut added = format!("{:.0} points in zone", 100.0 * gain.in_zone);
+        if let Some(saving) = render::amount(gain.monthly_saving) {
+            added = format!("{added} ({saving} a month)");
+        }
+        let threshold = words::share(Some(gain.threshold));
+        Some(format!("{threshold} gains {} {added}", service.key()))
+    });
+    let gains: Vec<String> = gains.collect();
+    if !gains.is_empty() {
+        caveats.push(format!(
+            "If the pods can take that much above the average, a higher {OVERLOAD_THRESHOLD} saves \
+             more: {}.",
+            words::short_list(&gains)
+        ));
+    }
+    caveats
 }
 
 /// A misspelt annotation has no effect, so an action can go against what its author wants.

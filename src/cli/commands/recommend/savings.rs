@@ -57,6 +57,14 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer, is_wide: bool) -> io:
         };
         sentences.push(format!("{subject} now saves {}.", rate(total.now)));
     }
+    if any(|it| it.uncounted) {
+        columns.push(("NOT COUNTED", |it| it.uncounted));
+        sentences.push(format!(
+            "A saving of {} is planned, not yet counted. {}",
+            rate(total.uncounted),
+            render::WHEN_COUNTED
+        ));
+    }
     let mut remedies = Vec::new();
     for (heading, work, figure) in REMEDIES {
         if any(figure) {

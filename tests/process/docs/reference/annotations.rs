@@ -101,7 +101,7 @@ const KEYS: &[[&str; 4]] = &[
         TUNING,
         "EndpointSlice",
         "`2026-01-01T00:00:00Z spread=65` or `threshold=100,need=2.5`",
-        "The load loop's spread, the required pod count, and the threshold that it allowed. The spread and the threshold are in percent. `spare=100` is the highest threshold that spare CPU allows. `cause=start` marks a safe start, whose first value has a time in 1970 if the webhook writes it. `hints=test` marks the uneven first step from a spread of 100 %. `skip=` gives the reason for which an inherited Overlap has taken the hints away. `by=net` marks a value of the safety net. `unanswered=15` keeps 15 points of traffic in zone out of the reports, until connections evidently follow the hints. The annotation counts only beside weights of the same time",
+        "The load loop's spread, the required pod count, and the threshold that it allowed. The spread and the threshold are in percent. `spare=34` is the limit up to which the default threshold follows that count. `cause=start` marks a safe start, whose first value has a time in 1970 if the webhook writes it. `hints=test` marks the uneven first step from a spread of 100 %. `skip=` gives the reason for which an inherited Overlap has taken the hints away. `by=net` marks a value of the safety net. `unanswered=15` keeps 15 points of traffic in zone out of the savings, until half of the pods have been replaced. The annotation counts only beside weights of the same time",
     ],
     [
         "recommend.zonewise.dev/follows-hints",

@@ -3,8 +3,6 @@
 //! A data plane reads Kubernetes' settings on the Service itself, but not `zonewise.dev/heuristic`, the Namespace or
 //! zonewise's flags.
 
-use std::time::Duration;
-
 use serde::Deserialize;
 
 use crate::cluster::metadata::annotations::TopologyMode;
@@ -35,8 +33,6 @@ pub struct Platform {
     pub remedy_for_resets: Option<&'static str>,
     /// Whether the objects come from files, which changes the remedy for missing data.
     pub is_from_files: bool,
-    /// The installation's `--load-window`.
-    pub load_window: Option<Duration>,
 }
 
 /// The open TCP connections that a data plane breaks if their pod stops serving their zone.

@@ -1,14 +1,11 @@
 //! Findings about the pods' CPU capacity, and about what the load loop does with it.
 
-use std::time::Duration;
-
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::metadata::annotations::{
     CPU_CAPACITY, InvalidValue, OVERLOAD_THRESHOLD, SPREAD, TARGET_CPU, THREADS,
 };
 use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure};
-use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::headroom::Headroom;
 use zonewise_hints::decide::policy::{OptInSource, configured_threshold};
 use zonewise_hints::planner::counts::ratio;
@@ -17,15 +14,11 @@ use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::words::{at_least_of_pods, busiest, share};
 use zonewise_load::{
-    FALL_WINDOWS, LONG_WAIT_WINDOWS, ONE_THREAD, SlowSamples, has_twin_zones, is_overload,
-    no_effect_message, would_be_busy,
+    FALL_WINDOWS, ONE_THREAD, SlowSamples, has_twin_zones, is_overload, would_be_busy,
 };
 
 use super::super::Advice;
 use crate::trials::dry_run::DryRun;
-
-/// The default of `--load-window`, for files and for an installation that can't be read.
-const USUAL_WINDOW: Duration = Duration::from_mins(1);
 
 /// What the load loop has stored, if the Service is planned with it.
 fn tuning(advice: &Advice<'_>) -> Option<Tuning> {
@@ -57,40 +50,6 @@ pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
     ))
 }
 
-/// A command can't count the leader's windows, so it goes by the age of the stored step.
-pub(super) fn no_effect(advice: &Advice<'_>) -> Option<String> {
-    if !advice.run.is_in_test() || advice.run.needs_write {
-        return None;
-    }
-    let stored = advice.run.snapshot.service()?.stored_weights()?;
-    let since = stored.written_at()?;
-    let window = advice.run.load_window().unwrap_or(USUAL_WINDOW);
-    let long_wait = window * u32::from(LONG_WAIT_WINDOWS);
-    let waited = advice.run.sampled_with_traffic_at()?.duration_since(since);
-    if waited.as_secs_f64() < long_wait.as_secs_f64() {
-        return None;
-    }
-    Some(no_effect_message())
-}
-
-pub(super) fn unanswered(advice: &Advice<'_>) -> Option<String> {
-    advice.run.overall.params.as_ref()?;
-    unanswered_message(advice.run.snapshot)
-}
-
-/// `None` if the reports count all of the last step.
-pub(crate) fn unanswered_message(snapshot: &Snapshot<'_>) -> Option<String> {
-    let points = snapshot.unanswered();
-    if points == 0 {
-        return None;
-    }
-    Some(format!(
-        "The load has yet to show the last step, so up to {points} points of the planned traffic in \
-         zone do not count. Clients probably keep their connections. Limit the age of connections. \
-         The points count once the load follows, or after the Service's next rollout."
-    ))
-}
-
 /// How the load loop goes on from its spread, as far as one sample shows that.
 fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     const ONE_CORE: &str =
@@ -98,9 +57,9 @@ fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     if advice.has_idle_peers() {
         return "The next step waits until all pods work.".into();
     }
-    if advice.run.is_in_test() {
+    if advice.run.is_at_first_step() {
         return "This first step gives some pods more traffic than others on purpose, and may exceed \
-                the threshold. The next step waits until samples show that the load follows."
+                the threshold. After a few samples, their load shows each zone's demand."
             .into();
     }
     // The smallest step takes one pod from a zone, and all clients may be in that zone.
@@ -318,8 +277,8 @@ pub(super) fn spare_cpu(advice: &Advice<'_>) -> Option<String> {
     }
     let configured = configured_threshold(run.snapshot, run.settings);
     Some(format!(
-        "The pods have had CPU to spare, so the threshold is raised from {} to {}. To keep it \
-         lower, set {OVERLOAD_THRESHOLD}.",
+        "The pods have CPU to spare, so the threshold is raised from {} to {}. If something else \
+         limits them, set {OVERLOAD_THRESHOLD}.",
         share(Some(configured.as_fraction())),
         share(Some(run.threshold().as_fraction()))
     ))

@@ -13,8 +13,12 @@ use crate::trials::figures::ZoneReport;
 impl Subject<'_> {
     /// The verdict on a Service that has its planned hints, and no problem.
     pub(super) fn reached(&self) -> ActionVerdict {
-        let in_zone = self.row.now.in_zone_share;
-        let reached = format!("Its hints keep {} in zone.", share(in_zone));
+        let in_zone = self.row.planned_in_zone;
+        let keep = match self.row.uncounted_in_zone {
+            Some(_) => "are planned to keep",
+            None => "keep",
+        };
+        let reached = format!("Its hints {keep} {} in zone.", share(in_zone));
         // The planner leaves hints alone that are this near to a better plan.
         let enough = 1.0 - self.survey.settings.keep.in_zone;
         if in_zone.is_none_or(|it| it >= enough) {
@@ -44,7 +48,7 @@ impl Subject<'_> {
     }
 
     fn gains_without_spread(&self) -> bool {
-        let now = self.row.now.in_zone_share.unwrap_or(1.0);
+        let now = self.row.planned_in_zone.unwrap_or(1.0);
         let plan = self.trial.plan(0);
         plan.is_some_and(|it| it.quality.in_zone - now >= MIN_CHANGE)
     }

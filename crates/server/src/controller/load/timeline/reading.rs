@@ -83,8 +83,8 @@ fn spread(snapshot: &Snapshot<'_>, tracker: &Tracker) -> Option<PresentSpread> {
     })
 }
 
-/// The share under the stored hints, on the worst port of any address type. A step that the load
-/// has yet to follow does not count.
+/// The share under the stored hints, on the worst port of any address type. It leaves out a gain
+/// that does not count yet.
 fn in_zone_share(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Option<f64> {
     let capacity = snapshot.capacity();
     let params = params_for(snapshot, name, settings);
@@ -107,8 +107,8 @@ fn in_zone_share(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
     };
     let slices: Vec<_> = snapshot.service()?.slices.iter().cloned().collect();
     let planned = share_of(&slices)?;
-    // Few Services are in a step, so the others are spared a second evaluation.
-    if !snapshot.tuning().is_test && snapshot.unanswered() == 0 {
+    // If all of the gain counts, the Service is spared a second evaluation.
+    if !snapshot.tuning().is_start && snapshot.unanswered() == 0 {
         return Some(planned);
     }
     let unhinted = share_of(&without_hints(&slices))?;

@@ -1,11 +1,9 @@
-//! What `explain` and `recommend` say about the first step from equal hints, by one sample.
+//! What `explain` and `recommend` say about the steps of the load loop, by one sample.
 
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
-use zonewise_load::SpreadWait;
 
 use super::actions::EVEN_WEIGHTS;
-use super::installed::{ask_json, installed_with, serving};
 use super::*;
 
 const OF_START: &str = "spread=83,cause=start,hints=test";
@@ -38,49 +36,20 @@ fn explain(web: Workload) -> String {
 }
 
 #[test]
-fn a_first_step_with_traffic_is_reported_after_fifteen_minutes() {
-    let wait = SpreadWait::NoEffect.to_string();
-    for (tuning, minutes, millicores, is_reported) in [
-        (OF_START, 15, 450, true),
-        (AFTER_HELP, 15, 450, true),
-        (OF_START, 14, 450, false),
-        (OF_START, 60, 1, false),
-        ("spread=65,cause=start", 60, 450, false),
+fn the_equal_hints_of_a_start_are_no_saving_even_if_they_spare_a_zone() {
+    for tuning in [
+        "spread=100,cause=start",
+        "spread=100,cause=start,except=zone-c",
     ] {
-        let web = Workload::new("shop/web", TWO_EACH, millicores);
-        let web = stored(web, tuning, minutes);
-        let advice = advice_for(web.clone());
-        let message = advice["message"].as_str().unwrap();
-        assert_eq!(message.contains(&wait), is_reported, "{advice}");
-        assert_ne!(outcome(&advice), "fine as it is");
-        if is_reported {
-            let [now, _, end] = steps(&advice["inZone"]);
-            assert_eq!(now, end);
-        }
-        let text = explain(web);
-        assert_eq!(text.contains(&wait), is_reported, "{text}");
-    }
-}
-
-#[test]
-fn a_first_step_counts_as_no_saving() {
-    for (tuning, in_zone) in [(OF_START, "33"), ("spread=65,cause=start", "50")] {
         let web = stored(Workload::new("shop/web", TWO_EACH, 450), tuning, 20);
-        let report = recommend(&cluster(&[], std::slice::from_ref(&web)), "");
-        assert_eq!(steps(&report["totals"]["inZone"])[0], in_zone);
-        assert_eq!(explain(web).contains("All is well"), tuning != OF_START);
-    }
-}
-
-#[test]
-fn a_first_step_counts_as_no_saving_beside_a_new_or_an_invalid_setting() {
-    for (key, value) in [
-        (SPREAD, "100%"),
-        ("zonewise.dev/overload-threshold", "much"),
-    ] {
-        let web = stored(Workload::new("shop/web", TWO_EACH, 450), OF_START, 20);
-        let report = recommend(&cluster(&[], &[web.annotated(key, value)]), "");
-        assert_eq!(steps(&report["totals"]["inZone"])[0], "33", "{key}");
+        let report = recommend(&cluster(&[], &[web]), "");
+        assert_eq!(steps(&report["totals"]["inZone"])[0], "33", "{tuning}");
+        for figure in ["now", "uncounted"] {
+            assert_eq!(
+                report["savings"]["total"][figure]["inZone"], 0.0,
+                "{tuning}"
+            );
+        }
     }
 }
 
@@ -107,38 +76,62 @@ fn a_start_with_one_working_pod_says_so_and_expects_no_gain() {
 }
 
 #[test]
-fn a_later_step_counts_only_as_far_as_the_load_has_followed() {
-    for (tuning, in_zone) in [
-        ("spread=0", "100"),
-        ("spread=0,unanswered=35", "65"),
-        ("spread=0,unanswered=75", "33"),
-        ("spread=65,cause=start,unanswered=10", "40"),
+fn a_gain_is_a_second_figure_until_it_counts() {
+    let percent = |share: &Value| format!("{:.0}", 100.0 * share.as_f64().unwrap_or(0.0));
+    for (tuning, counted, uncounted) in [
+        ("spread=0", "100", "0"),
+        ("spread=0,unanswered=35", "65", "35"),
+        ("spread=0,unanswered=75", "33", "67"),
+        ("spread=65,cause=start,unanswered=10", "40", "10"),
     ] {
         let web = stored(Workload::new("shop/web", TWO_EACH, 450), tuning, 20);
-        let report = recommend(&cluster(&[], std::slice::from_ref(&web)), "");
+        let folder = cluster(&[], &[web]);
+        let report = recommend(&folder, "");
         let [now, _, end] = steps(&report["totals"]["inZone"]);
-        assert_eq!([now, end], [in_zone; 2]);
-        let is_answered = tuning == "spread=0";
-        let advice = advice_for(web.clone());
-        assert_eq!(outcome(&advice) == "fine as it is", is_answered, "{advice}");
-        assert_eq!(explain(web).contains("All is well"), is_answered);
+        assert_eq!([now, end], [counted, "100"], "{tuning}");
+        let saving = &report["savings"]["total"]["uncounted"];
+        assert_eq!(percent(&saving["inZone"]), uncounted, "{tuning}");
+
+        let report = folder.report("shop/web -f a");
+        for figures in [&report["services"][0], &report["totals"]] {
+            assert_eq!(percent(&figures["now"]["inZoneShare"]), counted);
+            assert_eq!(percent(&figures["uncountedInZone"]), uncounted);
+        }
+        assert_eq!(report["services"][0]["verdict"]["state"], "Healthy");
     }
 }
 
 #[test]
-fn explain_names_an_unanswered_gain_and_compares_no_plan_with_the_lowered_share() {
-    for (tuning, is_unanswered) in [("spread=0", false), ("spread=0,unanswered=35", true)] {
+fn each_report_names_an_uncounted_gain_once() {
+    for (tuning, times) in [("spread=0", 0), ("spread=0,unanswered=35", 1)] {
         let web = stored(Workload::new("shop/web", TWO_EACH, 450), tuning, 20);
-        let list = cluster(&[], std::slice::from_ref(&web)).run("explain -n shop -f a");
-        let list = stdout(&list);
-        assert_eq!(list.contains("may not follow"), is_unanswered, "{list}");
-
-        let text = explain(web);
-        assert_eq!(text.contains("up to 35 points"), is_unanswered, "{text}");
-        assert!(text.contains("no move of the clients"), "{text}");
-        let compares = text.contains("with the present settings");
-        assert_ne!(compares, is_unanswered, "{text}");
+        let folder = cluster(&[], &[web]);
+        for command in [
+            "explain -n shop",
+            "explain shop/web",
+            "recommend",
+            "recommend shop/web",
+        ] {
+            let text = in_one_line(stdout(&folder.run(&format!("{command} -f a"))));
+            let found = text.matches("planned, not yet counted").count();
+            assert_eq!(found, times, "{command}: {text}");
+        }
     }
+}
+
+#[test]
+fn a_gain_is_no_saving_if_the_share_of_a_zone_without_pods_is_unknown() {
+    let web = || Workload::new("shop/web", [2, 2, 0], 100);
+    let saved = |web: Workload, tuning| {
+        let report = recommend(&cluster(&[], &[stored(web, tuning, 20)]), "");
+        ["now", "uncounted"].map(|it| report["savings"]["total"][it]["inZone"].as_f64().unwrap())
+    };
+    assert_eq!(saved(web(), "spread=0"), [0.0; 2]);
+    assert_eq!(saved(web(), "spread=0,unanswered=20"), [0.0; 2]);
+
+    let stated = web().annotated("zonewise.dev/zone-weights", "zone-a=1,zone-b=1,zone-c=1");
+    let [now, _] = saved(stated, "spread=0");
+    assert!((now - 1.0 / 3.0).abs() < 1e-6, "{now}");
 }
 
 #[test]
@@ -191,28 +184,7 @@ fn a_fixed_spread_that_is_as_wide_ends_the_first_step_in_every_report() {
     let record = &report["services"][0];
     assert_eq!(record["spread"]["firstStep"], Value::Null, "{record}");
     assert_eq!(record["measured"]["overloaded"], true, "{record}");
-    for claim in ["This first step", &SpreadWait::NoEffect.to_string()] {
-        assert!(!record.to_string().contains(claim), "{record}");
-    }
-}
-
-#[tokio::test]
-async fn the_long_wait_counts_the_windows_of_the_installation() {
-    for (window, minutes, is_reported) in [("15s", 5, true), ("60s", 5, false), ("300s", 30, false)]
-    {
-        let mut web = stored(Workload::new("shop/web", TWO_EACH, 450), OF_START, 1);
-        let second = jiff::Timestamp::now().as_second() - 60 * minutes;
-        let time = jiff::Timestamp::from_second(second).unwrap();
-        web.annotations = json!({
-            WEIGHTS: format!("{time} {EVEN_WEIGHTS}"),
-            TUNING: format!("{time} {OF_START}"),
-        });
-        let flag = format!("--load-window={window}");
-        let report = ask_json(installed_with(serving(&[web]), &[&flag], 1)).await;
-        let message = report["services"][0]["message"].as_str().unwrap();
-        let wait = SpreadWait::NoEffect.to_string();
-        assert_eq!(message.contains(&wait), is_reported, "{window}: {message}");
-    }
+    assert!(!record.to_string().contains("This first step"), "{record}");
 }
 
 #[test]
