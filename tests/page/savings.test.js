@@ -88,6 +88,19 @@ test("without Prometheus, the overview has shares, and says how to get the past"
   await saysOfPast(/prometheus\.url/);
 });
 
+test("a gain that does not count yet is a second figure", async (t) => {
+  const objects = cluster().filter((it) => it.metadata.namespace !== "calls");
+  const time = "2026-01-01T00:00:00Z";
+  objects.find((it) => it.kind === "EndpointSlice").metadata.annotations = { "zonewise.dev/weights": time, "zonewise.dev/tuning": `${time} spread=0,unanswered=40` };
+  const replica = await serve(t, objects);
+  await open(replica);
+  await showsRows(["shop 27% 40%"]);
+  assert.match((await texts(ROWS))[0], /^Namespace Saving now Planned, not yet counted$/i);
+
+  await browser.get(`${replica.url}#/services/shop/web`);
+  await eventually(async () => assert.deepEqual((await texts("main")).join().match(/\S+ planned, not yet counted/g), ["40% planned, not yet counted"]));
+});
+
 test("the overview says so if Prometheus does not scrape zonewise", async (t) => {
   await open(await serve(t, cluster(), { flags: [await prometheus(t, {})] }));
   await saysOfPast(/does not scrape zonewise.*serviceMonitor/);

@@ -2,6 +2,7 @@
 //! three zones, and each pod is hinted for its own zone.
 
 pub mod busy;
+mod flapping;
 pub mod net_state;
 mod net_switch;
 mod picks;

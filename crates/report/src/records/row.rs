@@ -80,7 +80,7 @@ pub struct ServiceRow {
     pub(crate) planned_in_zone: Option<f64>,
     /// Whether any gain depends on the unknown share of a zone without pods.
     #[serde(skip)]
-    pub(super) has_unknown_share: bool,
+    pub(crate) has_unknown_share: bool,
 }
 
 impl Deref for ServiceRow {
