@@ -96,19 +96,25 @@ func awaitBorrowingUnderTheNet(t *testing.T) {
 // annotateByTheReport runs the annotation that recommend prints for the Namespace, once it has samples.
 func annotateByTheReport(t *testing.T, terminal terminal) {
 	t.Helper()
+	runPrinted(t, terminal, recommend, "namespace shop", "heuristic=Overlap")
+}
+
+// runPrinted waits until a report prints a command of kubectl that gives an object a setting, and runs it.
+func runPrinted(t *testing.T, terminal terminal, report, object, setting string) {
+	t.Helper()
 	check(t, kube.Eventually(2*patience, func() error {
-		output, err := terminal.run(recommend)
+		output, err := terminal.run(report)
 		if err != nil {
 			return err
 		}
 		for _, command := range printedCommands(output) {
-			if strings.HasPrefix(command, "kubectl annotate") && strings.Contains(command, " namespace ") {
-				t.Logf("$ %s\n%s", recommend, output)
+			if strings.HasPrefix(command, "kubectl ") && strings.Contains(command, object) && strings.Contains(command, setting) {
+				t.Logf("$ %s\n%s", report, output)
 				show(t, terminal, command)
 				return nil
 			}
 		}
-		return fmt.Errorf("recommend prints no annotation:\n%s", output)
+		return fmt.Errorf("%s prints no command for %s:\n%s", report, object, output)
 	}))
 }
 

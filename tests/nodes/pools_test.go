@@ -2,7 +2,6 @@ package nodes
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +35,8 @@ func poolsStayInZoneAfterOneRolloutOfTheirClients(t *testing.T) {
 	followTheFourSteps(t)
 	terminal := newTerminal(t)
 	for _, tier := range chain {
-		stateTheProtocol(t, terminal, tier.name)
+		// recommend may give a quiet Service PreferSameZone in place of this line, which would test no Overlap.
+		runPrinted(t, terminal, recommend+" -n shop && zonewise explain -n shop "+tier.name, "svc/"+tier.name+" ", "appProtocol")
 	}
 	// customer is nearly idle, so its start may last.
 	awaitStarts(t, first.name, second.name, third.name, frontend.name, route.name)
@@ -64,16 +64,4 @@ func poolsStayInZoneAfterOneRolloutOfTheirClients(t *testing.T) {
 		}
 	}
 	check(t, hasHints(t, driver.name, unhinted))
-}
-
-// stateTheProtocol runs the line that recommend prints for a Service without a sign of HTTP/1.1.
-func stateTheProtocol(t *testing.T, terminal terminal, service string) {
-	t.Helper()
-	for _, command := range printedCommands(show(t, terminal, recommend+" shop/"+service)) {
-		if strings.Contains(command, "appProtocol") {
-			show(t, terminal, command)
-			return
-		}
-	}
-	t.Fatalf("recommend prints no line that states the protocol of %s", service)
 }
