@@ -2,7 +2,6 @@
 
 mod busy;
 mod confirmed;
-mod effect;
 mod failing;
 mod few_pods;
 mod full_pods;
@@ -15,10 +14,12 @@ mod readiness;
 mod relief;
 mod response;
 mod safety_net;
+mod savings;
 mod scoreboard;
 mod spare_cpu;
 mod stalls;
 mod start;
+mod steps;
 mod threads;
 mod unequal_pods;
 mod workers;

@@ -1,9 +1,10 @@
 //! Tests the help for pods that fail their probes before any sample shows that they are full.
 
 use zonewise_hints::cluster::usage::utilization::Pressure;
-use zonewise_load::ChangeCause;
+use zonewise_load::{ChangeCause, SpreadWait};
 
-use super::world::{EVEN, NAME, NINE, World};
+use super::start::{starting, wait};
+use super::world::{EVEN, NAME, NINE, SIX, World};
 
 /// Nine pods at this share of their limit, of which `lose` makes some unready. Returns the world after the next glance.
 fn after(share: f64, lose: impl Fn(&mut World)) -> World {
@@ -58,4 +59,75 @@ fn one_pod_in_each_zone_a_rollout_a_dead_node_or_a_quiet_service_is_no_such_sign
         }),
     ];
     assert_eq!(worlds.map(|world| world.spread()), [0; 4]);
+}
+
+/// The pods' workers limit them, so their CPU shows next to nothing.
+const TRICKLE: &[f64] = &[0.02; 3];
+
+fn quiet(has_net: bool) -> World {
+    let mut world = starting(SIX);
+    if has_net {
+        world = World::new(SIX);
+        (world.idle, world.limit) = (0.0, Some(1.0));
+        world.use_safety_net();
+    }
+    world.play(15, TRICKLE);
+    assert!(world.has_kubernetes_hints());
+    world
+}
+
+/// The `pods` fail and recover between two windows. Returns whether that calls for a glance.
+fn flap(world: &mut World, pods: &[usize]) -> bool {
+    let mut is_due = false;
+    for is_ready in [false, true] {
+        for pod in pods {
+            world.pods[*pod].is_ready = is_ready;
+        }
+        world.publish();
+        is_due |= world.watch_pods();
+    }
+    is_due
+}
+
+#[test]
+fn a_zone_whose_pods_keep_losing_readiness_gets_the_spread_at_any_load() {
+    for has_net in [false, true] {
+        let mut world = quiet(has_net);
+        assert!(!flap(&mut world, &[0, 1]));
+        world.play(2, TRICKLE);
+        assert!(flap(&mut world, &[0, 1]), "{has_net}");
+        world.glance(TRICKLE);
+        assert_eq!((world.spread(), wait(&world)), (100, SpreadWait::Flapping));
+        assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Flapping));
+
+        world.play(10, TRICKLE);
+        assert_eq!(world.spread(), 100);
+        assert_eq!(world.flapping_zone().as_deref(), Some("a"));
+        world.play(20, TRICKLE);
+        assert!(world.has_kubernetes_hints(), "{has_net}");
+        assert_eq!(world.flapping_zone(), None);
+    }
+}
+
+#[test]
+fn one_pod_of_two_several_zones_or_rare_losses_are_no_flapping() {
+    for (pods, pause) in [(&[0][..], 1), (&[0, 1, 2, 3], 1), (&[0, 1], 12)] {
+        let mut world = quiet(true);
+        for _ in 0..4 {
+            flap(&mut world, pods);
+            world.play(pause, TRICKLE);
+            assert_eq!((world.spread(), world.flapping_zone()), (0, None));
+        }
+    }
+}
+
+#[test]
+fn hints_are_not_blamed_for_pods_that_flap_while_their_zone_uses_all_pods() {
+    let mut world = starting(SIX);
+    for _ in 0..4 {
+        world.play(1, TRICKLE);
+        flap(&mut world, &[0, 1]);
+    }
+    world.play(1, TRICKLE);
+    assert_eq!(world.flapping_zone(), None);
 }

@@ -1,8 +1,8 @@
 //! Tests the threshold that spare CPU raises by default. A pod's limit is one core.
 
 use zonewise_hints::cluster::metadata::tuning::TUNING;
+use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 
-use super::effect::{is_in_test, restart_clients, waiting};
 use super::start::{fullest, starting};
 use super::world::{SIX, World, annotations};
 
@@ -29,7 +29,11 @@ fn spare(world: &World) -> u8 {
 
 #[test]
 fn quiet_pods_keep_all_traffic_in_zone_with_one_step_after_the_first() {
-    for (pods, demand) in [(FOUR, QUIET), (SIX, &uneven(0.15)), ("a a b b c", QUIET)] {
+    for (pods, demand) in [
+        (FOUR, QUIET),
+        ("a a a b b b c c", QUIET),
+        ("a a a a b b b b c c c", QUIET),
+    ] {
         let mut world = starting(pods);
         assert_eq!(world.play(15, demand), 2, "{pods}");
         assert!(world.has_kubernetes_hints(), "{pods}");
@@ -39,51 +43,54 @@ fn quiet_pods_keep_all_traffic_in_zone_with_one_step_after_the_first() {
 }
 
 #[test]
-fn a_pod_that_comes_or_goes_changes_no_other_hint() {
+fn a_pod_that_comes_changes_no_other_hint() {
     let mut world = settled(SIX, &[0.1; 3]);
-    for pods in [5, 6, 7, 8, 7] {
+    for pods in [7, 8, 9, 10, 11, 12] {
         world.scale_to(pods);
         assert!(world.has_kubernetes_hints(), "{pods}");
     }
 }
 
 #[test]
-fn no_pod_is_planned_above_twice_the_average() {
-    let world = settled("a a a a a a a b c", &[0.1; 3]);
-    assert_eq!(spare(&world), 100);
-    assert!(
-        (0.3..=1.0).contains(&world.overload()),
-        "{}",
-        world.overload()
-    );
-}
-
-#[test]
-fn a_move_of_all_clients_takes_no_pod_above_six_times_the_average() {
-    let mut world = settled("a a a a a a a a a b b c", &[0.24, 0.05, 0.01]);
-    assert_eq!(spare(&world), 100);
-    world.is_sampled = false;
-    world.glance(&[0.0, 0.0, 0.3]);
-    assert!(world.overload() <= 5.001, "{}", world.overload());
-}
-
-#[test]
-fn only_cpu_that_a_pod_is_sure_of_raises_the_threshold() {
-    for (request, limit, is_raised) in [
-        (None, Some(1.0), true),
-        (Some(0.2), Some(1.0), true),
-        (Some(1.0), None, true),
-        // The guess for these pods is one core.
-        (Some(0.25), None, false),
+fn no_pod_is_planned_more_than_a_third_above_the_average() {
+    // The workers of such pods can run out long before their CPU does.
+    for (pods, demand) in [
+        ("a a b b c", [0.185; 3]),
+        ("a a a a a a a b c", [0.1; 3]),
+        (SIX, uneven(0.15)),
+        (SIX, [0.021, 0.0045, 0.0045]),
     ] {
+        let mut world = starting(pods);
+        for window in 0..60 {
+            world.play(1, &demand);
+            assert!(
+                world.overload() < 0.39,
+                "{pods}, {window}: {}",
+                world.overload()
+            );
+        }
+        assert_eq!(spare(&world), 34, "{pods}");
+        assert!(world.in_zone() > 0.5, "{pods}: {}", world.in_zone());
+    }
+}
+
+#[test]
+fn a_job_or_a_lower_limit_that_takes_an_even_load_to_70_percent_fills_no_pod() {
+    for (pods, shares) in [("a a b b c", [1.0; 3]), (SIX, uneven(1.0))] {
+        let mut world = settled(pods, &shares.map(|it| 0.15 * it));
+        world.is_sampled = false;
+        world.glance(&shares.map(|it| 0.7 * it));
+        assert!(world.pods.iter().all(|pod| !pod.is_full()), "{pods}");
+    }
+}
+
+#[test]
+fn pods_without_a_limit_count_with_the_usual_guess() {
+    for (cores, is_raised) in [(0.06, true), (0.7, false)] {
         let mut world = starting(FOUR);
-        (world.request, world.limit) = (request, limit);
-        world.play(15, QUIET);
-        assert_eq!(
-            world.has_kubernetes_hints(),
-            is_raised,
-            "{request:?} {limit:?}"
-        );
+        (world.request, world.limit) = (Some(0.08), None);
+        world.play(15, &[cores; 3]);
+        assert_eq!(world.has_kubernetes_hints(), is_raised, "{cores}");
     }
 }
 
@@ -93,8 +100,8 @@ fn a_limit_above_one_core_counts_only_for_several_threads() {
         let mut world = starting(FOUR);
         world.limit = Some(4.0);
         annotations(&mut world.scene.services[0])["cpu.zonewise.dev/threads"] = threads.into();
-        world.play(15, &[0.5; 3]);
-        assert_eq!(spare(&world) > 0, is_raised, "{threads:?}");
+        world.play(15, &[0.62; 3]);
+        assert_eq!(world.has_kubernetes_hints(), is_raised, "{threads:?}");
     }
 }
 
@@ -123,18 +130,7 @@ fn traffic_that_grows_evens_the_load_before_a_pod_is_busy() {
         let fullest = fullest(&mut world, 1, &uneven(f64::from(percent) / 100.0));
         assert!(fullest < 0.9, "{percent}: {fullest}");
     }
-    assert_eq!((spare(&world), world.spread()), (0, 0));
-}
-
-#[test]
-fn traffic_that_doubles_at_once_fills_no_pod_that_the_default_threshold_would_spare() {
-    for percent in (10..=40).step_by(2) {
-        let cores = f64::from(percent) / 100.0;
-        let mut world = settled(SIX, &uneven(cores));
-        world.is_sampled = false;
-        world.glance(&uneven(2.0 * cores));
-        assert!(world.pods.iter().all(|pod| !pod.is_full()), "{percent}");
-    }
+    assert_eq!(world.spread(), 0);
 }
 
 #[test]
@@ -165,104 +161,86 @@ fn the_write_that_removes_pods_fills_no_other() {
 }
 
 #[test]
-fn a_quiet_hour_does_not_outweigh_the_peak_before_it() {
-    let mut world = settled(FOUR, &[0.6; 3]);
-    world.play(179, QUIET);
-    assert_eq!(spare(&world), 0);
-    world.play(180, QUIET);
-    assert!(world.has_kubernetes_hints());
-}
-
-#[test]
-fn connections_that_stay_get_a_higher_threshold_only_after_a_day() {
-    let mut world = waiting(SIX, &uneven(0.15));
-    world.play(30, &uneven(0.15));
-    for _ in 0..23 {
-        restart_clients(&mut world);
-        world.play(60, &uneven(0.15));
-        assert_eq!(spare(&world), 0);
+fn the_threshold_rises_again_soon_after_a_peak_under_any_leader() {
+    for has_new_leader in [false, true] {
+        let mut world = settled(FOUR, QUIET);
+        world.play(15, &[0.65; 3]);
+        assert!(world.overload() < 0.201);
+        if has_new_leader {
+            world.change_leader();
+        }
+        world.play(15, QUIET);
+        assert!(world.has_kubernetes_hints(), "{has_new_leader}");
     }
-    assert!(!is_in_test(&world));
-    world.play(60, &uneven(0.15));
-    assert_eq!(spare(&world), 100);
 }
 
 #[test]
-fn it_ends_after_two_windows_without_samples() {
+fn it_ends_after_two_windows_without_samples_and_returns_with_them() {
     let mut world = settled(FOUR, QUIET);
+    world.change_leader();
+    assert_eq!(world.play(10, QUIET), 0);
     world.is_sampled = false;
-    for expected in [100, 0] {
+    for expected in [34, 0] {
         world.play(1, QUIET);
         assert_eq!(spare(&world), expected);
     }
-}
-
-#[test]
-fn a_new_leader_keeps_the_threshold_and_raises_it_only_after_a_day() {
-    let mut world = settled(FOUR, QUIET);
-    world.change_leader();
-    assert_eq!(world.play(200, QUIET), 0);
-
-    let mut world = settled(FOUR, &[0.6; 3]);
-    world.change_leader();
-    world.play(24 * 60 - 1, QUIET);
-    assert_eq!(spare(&world), 0);
-    world.play(5, QUIET);
+    world.is_sampled = true;
+    world.play(15, QUIET);
     assert!(world.has_kubernetes_hints());
 }
 
 #[test]
-fn hours_without_samples_do_not_count_toward_the_day_of_a_new_leader() {
-    let mut world = settled(FOUR, &[0.6; 3]);
-    world.change_leader();
-    for _ in 0..12 {
-        world.is_sampled = false;
-        world.play(120, QUIET);
-        world.is_sampled = true;
-        world.play(10, QUIET);
-    }
-    assert_eq!((spare(&world), world.spread()), (0, 0));
-}
-
-#[test]
-fn hints_that_a_replica_of_the_last_release_has_evened_stay_so_for_an_hour() {
-    let mut world = settled(FOUR, QUIET);
-    // That release writes the tuning anew, without the items that it does not know.
-    let tuning = &mut annotations(&mut world.scene.slices[0])[TUNING];
-    *tuning = tuning.as_str().unwrap().replace(",spare=100", "").into();
-    for _ in 0..59 {
+fn a_stored_threshold_above_the_limit_falls_and_fills_no_pod() {
+    for (pods, demand) in [("a a b b c", QUIET), (SIX, &uneven(0.2))] {
+        let mut world = World::new(pods);
+        (world.idle, world.limit) = (0.0, Some(1.0));
+        let stored = annotations(&mut world.scene.slices[0]);
+        stored[WEIGHTS] = "2025-01-01T00:00:00Z".into();
+        stored[TUNING] = "2025-01-01T00:00:00Z spread=0,need=1.7,spare=100".into();
+        // Both releases must plan the same hints from one value.
         world.publish();
-        world.play(1, QUIET);
-        assert!(world.overload() < 0.201, "{}", world.overload());
+        assert!(world.has_kubernetes_hints());
+
+        assert!(fullest(&mut world, 15, demand) < 0.5);
+        assert_eq!(spare(&world), 34);
+        assert!(world.overload() < 0.39, "{pods}: {}", world.overload());
     }
-    world.play(5, QUIET);
-    assert!(world.has_kubernetes_hints());
 }
 
 #[test]
-fn a_quiet_service_with_auto_and_uneven_clients_keeps_its_hints() {
+fn a_need_alone_keeps_the_configured_threshold() {
+    let mut world = World::new(FOUR);
+    let stored = annotations(&mut world.scene.slices[0]);
+    stored[WEIGHTS] = "2025-01-01T00:00:00Z".into();
+    stored[TUNING] = "2025-01-01T00:00:00Z spread=0,need=1.5".into();
+    world.publish();
+    assert!(world.overload() < 0.201);
+}
+
+#[test]
+fn a_quiet_service_with_auto_and_slightly_uneven_clients_keeps_its_hints() {
     let mut world = World::new(SIX);
     (world.idle, world.limit) = (0.0, Some(1.0));
     let own = annotations(&mut world.scene.services[0]);
     own["service.kubernetes.io/topology-mode"] = "Auto".into();
     own["zonewise.dev/heuristic"] = "Overlap".into();
     for window in 0..30 {
-        world.play(1, &uneven(0.15));
+        world.play(1, &[0.195, 0.13, 0.125]);
         assert!(world.has_kubernetes_hints(), "{window}");
     }
 }
 
 #[test]
 fn a_raised_threshold_excuses_an_uneven_load_only_while_no_pod_is_busy() {
-    for (cores, is_overloaded) in [(0.2, false), (0.55, true)] {
-        let mut world = settled(SIX, &uneven(0.2));
+    for (cores, is_overloaded) in [(0.2, false), (0.72, true)] {
+        let mut world = settled(FOUR, QUIET);
         // The leader's writes fail, so the threshold stays.
         let slices = world.scene.slices.clone();
         for _ in 0..8 {
-            world.play(1, &uneven(cores));
+            world.play(1, &[cores; 3]);
             world.scene.slices.clone_from(&slices);
         }
-        assert_eq!(spare(&world), 100);
+        assert_eq!(spare(&world), 34);
         assert_eq!(
             world.tracker.lasting_overload().is_some(),
             is_overloaded,

@@ -1,16 +1,14 @@
-//! Tests that no step waits for ever, and that a new leader waits where the last one would have. A
-//! pod's limit is one core.
+//! Tests that no step waits for ever, also under a new leader. A pod's limit is one core.
 
 use zonewise_hints::cluster::metadata::tuning::TUNING;
-use zonewise_load::{ChangeCause, SpreadWait};
 
-use super::effect::{is_in_test, restart_clients, waiting};
-use super::start::{HALF_EVEN, HALF_IN_A, IDLE, fullest, starting, wait};
+use super::start::{HALF_EVEN, HALF_IN_A, IDLE, fullest, starting};
+use super::steps::is_at_first_step;
 use super::world::{NINE, SIX, World};
 use crate::dice::Dice;
 
 #[test]
-fn a_step_that_moves_less_than_the_estimate_plans_is_not_awaited_for_ever() {
+fn slight_noise_keeps_no_start_from_ending() {
     for seed in crate::for_all::cases(300) {
         let mut world = starting(NINE);
         world.dice = Dice(seed.into());
@@ -26,7 +24,7 @@ fn a_step_that_moves_less_than_the_estimate_plans_is_not_awaited_for_ever() {
 fn play_to_later_step(world: &mut World, demand: &[f64]) {
     for _ in 0..20 {
         world.play(1, demand);
-        if (1..100).contains(&world.spread()) && !is_in_test(world) {
+        if (1..100).contains(&world.spread()) && !is_at_first_step(world) {
             return;
         }
     }
@@ -35,8 +33,8 @@ fn play_to_later_step(world: &mut World, demand: &[f64]) {
 
 fn stored_need(world: &World) -> f64 {
     let tuning = world.stored_annotation(TUNING).unwrap_or_default();
-    let need = tuning.split_once("need=");
-    need.map_or(0.0, |(_, pods)| pods.parse().unwrap())
+    let need = tuning.split(',').find_map(|it| it.strip_prefix("need="));
+    need.map_or(0.0, |pods| pods.parse().unwrap())
 }
 
 #[test]
@@ -58,47 +56,23 @@ fn slow_pods_do_not_keep_a_new_leader_at_the_first_step() {
         let cost = |pod: usize| if slow >> pod & 1 == 1 { 1.3 } else { 1.0 };
         world.bias = (0..6).map(cost).collect();
         world.play(6, &[0.42; 3]);
-        assert!(is_in_test(&world));
+        assert!(is_at_first_step(&world));
         world.change_leader();
         world.play(45, &[0.42; 3]);
         assert_eq!(world.spread(), 0, "{:?}", world.bias);
     }
 }
 
-/// Its clients keep their connections, and have followed only the first step.
-fn at_later_step() -> World {
-    let mut world = waiting(SIX, HALF_IN_A);
-    world.set_default_threshold();
-    restart_clients(&mut world);
-    world.play(60, HALF_IN_A);
-    assert_eq!((world.spread(), wait(&world)), (50, SpreadWait::NoEffect));
-    world
-}
-
 #[test]
-fn a_new_leader_does_not_build_on_a_step_that_the_load_has_not_followed() {
-    let mut world = at_later_step();
-    world.change_leader();
-    for _ in 0..60 {
-        world.play(1, HALF_IN_A);
-        assert!(world.spread() >= 50);
+fn a_new_leader_finishes_a_start_at_any_step() {
+    for windows in 1..10 {
+        let mut world = starting(SIX);
+        world.set_default_threshold();
+        world.play(windows, HALF_IN_A);
+        world.change_leader();
+        assert!(fullest(&mut world, 15, HALF_IN_A) < 0.9, "{windows}");
+        assert!(world.spread() == 0 && world.in_zone() > 0.4, "{windows}");
     }
-    for _ in 0..4 {
-        restart_clients(&mut world);
-        assert!(fullest(&mut world, 30, HALF_IN_A) < 0.9);
-    }
-}
-
-#[test]
-fn a_new_leader_finishes_the_steps_of_short_connections_by_measuring_again() {
-    let mut world = starting(SIX);
-    world.set_default_threshold();
-    play_to_later_step(&mut world, HALF_IN_A);
-    world.change_leader();
-    assert!((0..10).any(|_| world.play(1, HALF_IN_A) > 0));
-    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::MeasureAgain));
-    assert!(fullest(&mut world, 20, HALF_IN_A) < 0.9);
-    assert!(world.spread() == 0 && world.in_zone() > 0.4);
 }
 
 /// Also returns the weights that were stored before the traffic ended.

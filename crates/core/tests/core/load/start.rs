@@ -4,7 +4,6 @@ use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_load::{ChangeCause, SpreadWait};
 
-use super::effect::{NEVER, is_in_test};
 use super::world::{EVEN, NINE, SIX, World, annotations};
 use crate::builders::{Build as _, node};
 
@@ -239,7 +238,7 @@ fn the_leader_stores_nothing_that_would_replace_a_start_which_is_due() {
 }
 
 #[test]
-fn with_short_connections_a_start_ends_two_samples_after_its_first_step() {
+fn a_start_ends_three_samples_after_its_first_step() {
     let mut world = starting(SIX);
     world.set_default_threshold();
     // The sample of the fourth window is the first to begin after the pods' warm-up.
@@ -255,13 +254,14 @@ fn with_short_connections_a_start_ends_two_samples_after_its_first_step() {
     assert_eq!(world.play(1, HALF_EVEN), 0);
     assert_eq!(world.play(1, HALF_EVEN), 1);
     assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Start));
-    let tuning = world.stored_annotation(TUNING);
-    assert_eq!(tuning.as_deref(), Some("spread=83,cause=start,hints=test"));
-    assert_eq!(world.play(1, HALF_EVEN), 0);
-    assert_eq!(wait(&world), SpreadWait::Evidence(50));
+    let tuning = world.stored_annotation(TUNING).unwrap();
+    assert_eq!(tuning, "spread=83,cause=start,hints=test,unanswered=10");
+    assert_eq!(world.play(2, HALF_EVEN), 0);
+    assert_eq!(wait(&world), SpreadWait::Samples(1));
     world.play(1, HALF_EVEN);
     assert!(world.has_kubernetes_hints());
-    assert_eq!(world.stored_annotation(TUNING), None);
+    let tuning = world.stored_annotation(TUNING).unwrap();
+    assert_eq!(tuning, "spread=0,unanswered=70");
 }
 
 #[test]
@@ -306,7 +306,7 @@ fn the_start_lasts_while_the_pods_are_idle_and_through_a_gap_in_the_samples() {
 
     world.is_sampled = true;
     assert_eq!(world.play(1, HALF_IN_A), 0);
-    assert!(fullest(&mut world, 10, HALF_IN_A) < 0.9);
+    assert!(fullest(&mut world, 15, HALF_IN_A) < 0.9);
     assert!(world.spread() == 0 && world.in_zone() > 0.4);
 }
 
@@ -530,21 +530,14 @@ fn kubernetes_hints_pass_for_a_start_only_under_traffic() {
 }
 
 #[test]
-fn a_lowered_fixed_spread_leads_through_the_first_step() {
+fn a_lowered_fixed_spread_narrows_in_safe_steps() {
     for (before, after) in [("100%", "30%"), ("66%", "30%"), ("66%", "0%")] {
         let mut world = unhinted(SIX);
         world.set_default_threshold();
         annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = before.into();
         world.publish();
         world.play(15, HALF_IN_A);
-        world.keep_connections(None, NEVER);
         annotations(&mut world.scene.services[0])["zonewise.dev/spread"] = after.into();
-        world.play(25, HALF_IN_A);
-        assert!(is_in_test(&world), "{before} to {after}");
-
-        // A limit on the age of connections comes with new pods.
-        world.rename_pods(1);
-        world.limit_connections(1);
         assert!(fullest(&mut world, 60, HALF_IN_A) < 0.9);
         assert!(world.spread() <= 30, "{before} to {after}");
     }

@@ -3,8 +3,8 @@
 
 use zonewise_load::{ChangeCause, SpreadWait};
 
-use super::effect::{NEVER, is_in_test, restart_clients, waiting};
 use super::start::{HALF_EVEN, HALF_IN_A, starting, wait};
+use super::steps::{NEVER, is_at_first_step, pooled, restart_clients};
 use super::world::{EVEN, NINE, SIX, World};
 use crate::dice::Dice;
 
@@ -66,37 +66,11 @@ fn slow_pods_hide_no_zones_demand_from_the_steps() {
 }
 
 #[test]
-fn neighbours_that_come_and_go_do_not_pass_the_first_step() {
-    let mut world = waiting(SIX, HALF_IN_A);
-    world.play(25, HALF_IN_A);
-    world.bias = vec![1.0, 1.3, 1.0, 1.3, 1.0, 1.3];
-    world.play(20, HALF_IN_A);
-    assert!(matches!(wait(&world), SpreadWait::Evidence(30..50)));
-
-    world.bias.clear();
-    world.play(5, HALF_IN_A);
-    assert_eq!(wait(&world), SpreadWait::NoEffect);
-    restart_clients(&mut world);
-    assert!(most_wanted(&mut world, 20, HALF_IN_A) < 0.9);
-}
-
-#[test]
-fn a_late_effect_must_last_twice_as_long_as_it_took_but_at_most_an_hour() {
-    for (late, proof) in [(5, 10), (20, 40), (200, 60)] {
-        let mut world = waiting(SIX, HALF_EVEN);
-        world.play(late, HALF_EVEN);
-        restart_clients(&mut world);
-        assert_eq!(world.play(proof - 1, HALF_EVEN), 0, "{late}");
-        assert_eq!(world.play(1, HALF_EVEN), 1, "{late}");
-    }
-}
-
-#[test]
-fn new_pods_and_a_new_leader_pass_the_first_step_without_costs() {
+fn new_pods_and_a_new_leader_take_the_second_step_without_costs() {
     type Change = fn(&mut World);
     let changes: [Change; 2] = [World::change_leader, |world| world.rename_pods(1)];
     for change in changes {
-        let mut world = waiting(SIX, HALF_EVEN);
+        let mut world = pooled(SIX, HALF_EVEN);
         change(&mut world);
         world.limit_connections(1);
         world.play(15, HALF_EVEN);
@@ -117,7 +91,7 @@ fn the_connections_of_earlier_hints_do_not_pass_for_slow_pods() {
     // The traffic falls, and the connections stay as uneven as they were.
     let demand = [0.7, 0.21, 0.21];
     world.play(8, &demand);
-    assert!(is_in_test(&world));
+    assert!(is_at_first_step(&world));
     for _ in 0..4 {
         restart_clients(&mut world);
         assert!(most_wanted(&mut world, 20, &demand) < 0.75);
@@ -213,34 +187,26 @@ fn one_even_sample_does_not_erase_the_cost_of_a_leader() {
 #[test]
 fn a_leader_that_moves_to_another_pod_during_the_first_step_teaches_no_weights() {
     let demand = [0.4; 3];
-    let mut waits = 0;
     let mut held = 0;
     for (from, to) in (0..9).flat_map(|from| (0..9).map(move |to| (from, to))) {
         let mut world = starting(NINE);
         lead(&mut world, from);
         world.play(6, &demand);
-        assert!(is_in_test(&world), "{from} to {to}");
+        assert!(is_at_first_step(&world), "{from} to {to}");
         lead(&mut world, to);
         let changes = world.play(40, &demand);
-        // A leader among the pods that the step relieves can hide its effect.
-        let still_waits = changes == 0 && is_in_test(&world);
         let is_local = changes <= 4 && world.has_kubernetes_hints();
         // A leader at 76 % can also lack the headroom for the next step.
         let wait = world.tracker.spread().map(|it| it.wait);
         let is_held = changes <= 2 && matches!(wait, Some(SpreadWait::WeakPod(_)));
-        assert!(
-            is_local || still_waits || is_held,
-            "{from} to {to}: {changes}"
-        );
+        assert!(is_local || is_held, "{from} to {to}: {changes}");
         held += usize::from(is_held);
-        waits += usize::from(still_waits);
     }
-    // The leader has moved from one of the six burdened pods to one of the three others.
-    assert_eq!((waits, held), (6 * 3, 6));
+    assert_eq!(held, 6);
 }
 
 #[test]
-fn pods_that_keep_changing_delay_a_step_of_noisy_pods_by_at_most_thirty_samples() {
+fn pods_that_keep_changing_stop_no_start_of_noisy_pods() {
     let mut world = noisy(2);
     for round in 0..30 {
         world.play(12, &[0.3; 3]);
@@ -250,39 +216,6 @@ fn pods_that_keep_changing_delay_a_step_of_noisy_pods_by_at_most_thirty_samples(
         world.scale_to(6 + 3 * (round % 2));
     }
     panic!("{:?}", world.tracker.spread());
-}
-
-#[test]
-fn noisy_pods_are_measured_for_longer_and_pass_the_first_step() {
-    for seed in 0..12 {
-        let mut world = noisy(seed);
-        // Calm pods take their first step in the sixth window.
-        assert_eq!(world.play(6, MOST_IN_A), 0, "{seed}");
-        assert!(matches!(wait(&world), SpreadWait::Samples(_)), "{seed}");
-        for _ in 6..75 {
-            world.play(1, MOST_IN_A);
-            let wait = world.tracker.spread().map(|it| it.wait);
-            assert_ne!(wait, Some(SpreadWait::NoEffect), "{seed}");
-        }
-        assert!(world.spread() < 100 && !is_in_test(&world), "{seed}");
-    }
-}
-
-#[test]
-fn noisy_pods_with_kept_connections_get_an_hour_before_those_are_blamed() {
-    let mut world = noisy(1);
-    world.demand = MOST_IN_A.to_vec();
-    world.keep_connections(None, NEVER);
-    world.play(50, MOST_IN_A);
-    assert!(matches!(wait(&world), SpreadWait::Noisy(_)));
-
-    let mut blames_connections = false;
-    for _ in 0..300 {
-        world.play(1, MOST_IN_A);
-        assert!(is_in_test(&world));
-        blames_connections |= wait(&world) == SpreadWait::NoEffect;
-    }
-    assert!(blames_connections);
 }
 
 #[test]
@@ -336,13 +269,16 @@ fn noise_does_not_delay_the_help_for_busy_pods() {
 
 /// HotROD's busiest tier has such pods on real nodes.
 #[test]
-fn noisy_pods_of_eleven_millicores_keep_all_traffic_in_zone_within_seventy_windows() {
-    for seed in 0..20 {
-        let mut world = noisy(seed);
-        world.noise = 0.22;
-        world.limit = None;
-        world.request = Some(0.1);
-        world.play(70, &[0.011; 3]);
-        assert!(world.has_kubernetes_hints(), "{seed}");
+fn noise_delays_no_start_of_quiet_pods_beyond_fifteen_windows() {
+    for (pods, demand) in [(SIX, [0.011; 3]), ("a b c", [0.0097, 0.0205, 0.0238])] {
+        for seed in 0..20 {
+            let mut world = starting(pods);
+            world.dice = Dice(seed);
+            world.noise = 0.25;
+            world.probed_port = Some(8080);
+            (world.request, world.limit) = (Some(0.1), None);
+            world.play(15, &demand);
+            assert!(world.has_kubernetes_hints(), "{pods}, {seed}");
+        }
     }
 }

@@ -89,6 +89,8 @@ pub struct World {
     pub scrapes: Scrapes,
     pub is_cpu: bool,
     pub is_sampled: bool,
+    /// The port of the pods' readiness probe. The Service's target port is 8080.
+    pub probed_port: Option<u16>,
     pub dice: Dice,
     /// How often the leader has stored weights, without Overlap's bookkeeping.
     pub changes: usize,
@@ -178,6 +180,7 @@ impl World {
             scrapes: Scrapes::METRICS_SERVER,
             is_cpu: true,
             is_sampled: true,
+            probed_port: None,
             dice: Dice(0),
             changes: 0,
             writes: 0,

@@ -17,30 +17,17 @@ fn annotated(pods: &str) -> World {
 }
 
 impl World {
-    /// 0.2.0 gives such a Service Overlap, as this version does with the net excluded.
-    fn as_last_release(&mut self, act: impl FnOnce(&mut Self)) {
+    /// Excludes the net while the test acts, so that the Service has Overlap.
+    fn under_overlap(&mut self, act: impl FnOnce(&mut Self)) {
         const SWITCH: &str = "zonewise.dev/safety-net";
         annotations(&mut self.scene.services[0])[SWITCH] = "false".into();
         act(self);
         annotations(&mut self.scene.services[0])[SWITCH].take();
     }
 
-    /// That release writes the tuning anew, without the items that it does not know.
-    fn write_through_last_release(&mut self) {
-        let tuning = &mut annotations(&mut self.scene.slices[0])[TUNING];
-        if let Some(text) = tuning.as_str() {
-            *tuning = text.replace(",by=net", "").into();
-        }
-        self.as_last_release(Self::publish);
-    }
-
     fn is_marked(&self) -> bool {
         let tuning = self.stored_annotation(TUNING);
         tuning.is_some_and(|it| it.ends_with("by=net"))
-    }
-
-    fn all_hints(&self) -> Vec<Vec<char>> {
-        self.pods.iter().map(|it| it.hints.clone()).collect()
     }
 
     /// The share of its limit that the busiest pod needs.
@@ -66,17 +53,17 @@ fn a_lost_pod_fills_no_other_although_the_net_of_the_chart_is_off() {
 }
 
 #[test]
-fn an_upgrade_moves_it_to_the_net_and_fills_no_pod() {
+fn the_move_from_overlap_to_the_net_fills_no_pod() {
     for (pods, clients, ends_in_zone) in [
         (UNEVEN_PODS, EVEN_CLIENTS, true),
         (UNEVEN_PODS, [0.001; 3], true),
         (UNEVEN_PODS, [0.6; 3], false),
         (SIX, [1.2, 0.3, 0.3], false),
     ] {
-        // The upgrade comes during the safe start, or long after it.
+        // The move comes during the safe start, or long after it.
         for windows_before in [2, 90] {
             let mut world = annotated(pods);
-            world.as_last_release(|it| {
+            world.under_overlap(|it| {
                 it.publish();
                 it.send(windows_before, clients);
             });
@@ -89,28 +76,6 @@ fn an_upgrade_moves_it_to_the_net_and_fills_no_pod() {
             assert!(world.is_marked(), "{pods}, {clients:?}");
             assert_eq!(world.has_kubernetes_hints(), ends_in_zone, "{clients:?}");
         }
-    }
-}
-
-#[test]
-fn the_hints_do_not_alternate_while_replicas_of_both_versions_answer() {
-    for clients in [EVEN_CLIENTS, [0.6; 3]] {
-        let mut world = annotated(UNEVEN_PODS);
-        world.send(20, clients);
-        world.write_through_last_release();
-        for _ in 0..25 {
-            world.send(1, clients);
-            let hints = world.all_hints();
-            world.write_through_last_release();
-            assert_eq!(world.all_hints(), hints);
-            world.publish();
-            assert_eq!(world.all_hints(), hints);
-            assert!(world.fullest(clients) < 1.0);
-        }
-
-        // The old replica is gone.
-        world.send(10, clients);
-        assert!(world.is_marked());
     }
 }
 

@@ -72,17 +72,6 @@ fn under_the_net_small_cases_do_no_more_harm_than_prefer_same_zone_or_as_pinned(
     assert_pinned(NET_MISSES, &misses);
 }
 
-/// The neighbours in this scene have an unproven step when zone c goes, and keep all their pods.
-/// Hints for three zones beside the demand of two would make the loop panic.
-#[test]
-fn a_step_is_not_measured_against_hints_for_other_zones() {
-    let mut scenes = scenes::others().into_iter();
-    let scene = scenes.find(|it| it.name == "move/zone-not-ready/3+3+3@43");
-    let scene = scene.unwrap();
-    let world = scene.world_after(Router::Zonewise, Scrapes::EACH_MINUTE, 201);
-    assert!(world.has_hints() && world.pods.iter().all(|pod| !pod.is_full()));
-}
-
 #[test]
 fn a_hundred_random_scenes_miss_as_pinned() {
     let mut counts = Counts::default();

@@ -162,7 +162,7 @@ impl World {
 
     pub fn store(&mut self, weights: &StoredWeights) {
         self.annotate(weights);
-        // A confirmation or an answer changes no hint, and nor does the need that prepares Overlap
+        // A confirmation or a gain that begins to count changes no hint, and nor does the need that prepares Overlap
         // for a loss.
         let cause = self.tracker.last_cause();
         let prepares_for_loss = cause == Some(ChangeCause::Measured)

@@ -1,5 +1,6 @@
 //! Connections that outlive the hints under which they were opened. They end only with their pod,
-//! or in a rollout of the clients.
+//! or in a rollout of the clients. A *pool*, as of HTTP/1.1, also leaves a full pod, because it
+//! opens new connections while the old ones are slow.
 //!
 //! The clients of a zone form equal groups. A group has either one connection, or so many that
 //! they are split exactly as kube-proxy's rule says.
@@ -12,9 +13,13 @@ const ROLLOUT_TICKS: usize = 24;
 /// The groups in each zone, if each has countless connections.
 const GROUPS: usize = 6;
 
+/// Pools leave a full pod with this share of what it can serve.
+const POOLED_LOAD: f64 = 0.95;
+
 pub struct KeptConnections {
     groups: Vec<Group>,
     are_single: bool,
+    are_pools: bool,
     /// The steps from one rollout of the clients to the next.
     period: usize,
     steps: usize,
@@ -49,9 +54,16 @@ impl World {
         self.kept = Some(KeptConnections {
             groups,
             are_single: connections.is_some(),
+            are_pools: false,
             period,
             steps: 0,
         });
+    }
+
+    /// Like [`Self::keep_connections`], with countless connections in pools.
+    pub fn keep_pools(&mut self, period: usize) {
+        self.keep_connections(None, period);
+        self.kept.as_mut().unwrap().are_pools = true;
     }
 
     /// From now on, the server closes each connection after so many windows.
@@ -66,6 +78,12 @@ impl World {
         kept.steps += 1;
         for pod in &mut self.pods {
             pod.connections.resize(kept.groups.len(), 0.0);
+            if kept.are_pools && pod.is_full() {
+                let served = pod.containers[0].capacity() / pod.usages.last().unwrap().wanted;
+                for share in &mut pod.connections {
+                    *share *= POOLED_LOAD * served;
+                }
+            }
         }
         for (index, group) in kept.groups.iter().enumerate() {
             if kept.steps >= kept.period && kept.steps % kept.period == group.turn {

@@ -144,7 +144,7 @@ impl World {
             let template = sample.template();
             let known = self.known_resources.get(&template);
             if known.is_none_or(|(_, read_at)| self.now.duration_since(*read_at) > lifetime) {
-                let resources = Arc::new(PodResources::read(&pod.object()));
+                let resources = Arc::new(PodResources::read(&pod.object(self.probed_port)));
                 self.known_resources.insert(template, (resources, self.now));
             }
         }
@@ -160,7 +160,7 @@ impl World {
         });
         for sample in due.into_iter().take(4) {
             let pod = self.pods.iter().find(|pod| *pod.name == *sample.pod);
-            let resources = Arc::new(PodResources::read(&pod.unwrap().object()));
+            let resources = Arc::new(PodResources::read(&pod.unwrap().object(self.probed_port)));
             self.known_resources
                 .insert(sample.own_template(), (resources, self.now));
         }

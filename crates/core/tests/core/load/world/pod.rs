@@ -145,7 +145,7 @@ impl Pod {
     }
 
     /// The Pod as the API server returns it.
-    pub(super) fn object(&self) -> Value {
+    pub(super) fn object(&self, probed_port: Option<u16>) -> Value {
         let mut pod = json!({
             "metadata": {"name": self.name},
             "spec": {"containers": [], "initContainers": []},
@@ -164,6 +164,9 @@ impl Pod {
             }
             pod["spec"][lists[0]].as_array_mut().unwrap().push(spec);
             pod["status"][lists[1]].as_array_mut().unwrap().push(status);
+        }
+        if let Some(port) = probed_port {
+            pod["spec"]["containers"][0]["readinessProbe"] = json!({"httpGet": {"port": port}});
         }
         pod
     }

@@ -1,5 +1,7 @@
 //! What the leader says about the Service under the safety net.
 
+use std::sync::Arc;
+
 use zonewise_hints::decide::Snapshot;
 use zonewise_load::{Borrowing, Health, NetInstallation, Sighting};
 use zonewise_report::{Depth, NetState, Observer, Reporter, Survey};
@@ -12,6 +14,10 @@ impl World {
     pub fn pinned_pods(&self) -> Option<String> {
         let pods = self.cpu.of_service(&self.name).pinned_pods?;
         Some(pods.message())
+    }
+
+    pub fn flapping_zone(&self) -> Option<Arc<str>> {
+        self.cpu.of_service(&self.name).flapping_zone
     }
 
     pub fn is_called_watching(&self) -> bool {

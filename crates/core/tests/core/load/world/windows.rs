@@ -75,6 +75,12 @@ impl World {
         self.step(MINUTE / 4, Reading::Glance, demand, zones)
     }
 
+    /// Lets the leader look at the slice. Returns whether that calls for a glance.
+    pub fn watch_pods(&mut self) -> bool {
+        let cluster = self.cache.cluster();
+        self.tracker.watch_pods(&cluster, NAME, self.now)
+    }
+
     /// Plays windows whose proposals do not reach the slice, and returns that of the last.
     pub fn play_without_writes(&mut self, windows: usize, demand: &[f64]) -> StoredWeights {
         for _ in 0..windows {

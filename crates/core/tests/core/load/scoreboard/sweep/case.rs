@@ -73,7 +73,10 @@ pub enum Traffic {
     Short,
     /// The same, but the pods first use 30m without any traffic, for twenty minutes.
     Late,
-    /// Countless connections last until the clients roll out, which they do every twenty minutes.
+    /// Countless connections in pools last until the clients roll out, which they do every twenty
+    /// minutes. A pool also leaves a full pod.
+    Pools,
+    /// The same, but no connection leaves a full pod, as with gRPC.
     Kept,
     /// The same, with twenty connections for each pod.
     Few,
@@ -189,11 +192,6 @@ impl Case {
         if self.event != Event::Replace {
             fewest -= self.event.lost_pods();
         }
-        // Late traffic can arrive under the first step, in which each zone gives up some pods.
-        if self.traffic == Traffic::Late {
-            let all: usize = pods.iter().sum();
-            fewest = fewest.min(all - (all / 6).max(1));
-        }
         let slowest = if self.is_mixed {
             1.0 + MIXED_VARIATION
         } else {
@@ -203,7 +201,7 @@ impl Case {
             && fullest_in_own_zones(&pods, &demand) * (1.0 + POD_VARIATION) < 1.0;
         (self.way_in == WayIn::OptIn || suits_own_zones)
             && self.event != Event::Move
-            && !matches!(self.traffic, Traffic::Few | Traffic::Rolled)
+            && self.traffic == Traffic::Short
             && slowest * demand.iter().sum::<f64>() / float(fewest) < NO_ROOM - 1e-9
     }
 
@@ -227,17 +225,21 @@ impl Case {
         match self.traffic {
             Traffic::Short => {}
             Traffic::Late => self.wait_for_traffic(&mut play),
+            Traffic::Pools => {
+                world.probed_port = Some(8080);
+                world.keep_pools(TWENTY_MINUTES);
+            }
             Traffic::Kept | Traffic::Rolled => world.keep_connections(None, TWENTY_MINUTES),
             Traffic::Few => world.keep_connections(Some(20 * world.pods.len()), TWENTY_MINUTES),
         }
         if self.has_grown {
             self.grow(&mut play);
         }
-        // The steps of Overlap's start belong to the first phase. Each can wait for a rollout.
+        // The steps of Overlap's start belong to the first phase. Kept connections follow them late.
         let first_minutes = match (self.way_in, self.traffic) {
             (WayIn::SafetyNet, _) => 12,
             (WayIn::OptIn, Traffic::Short | Traffic::Late) => 25,
-            (WayIn::OptIn, Traffic::Kept | Traffic::Few | Traffic::Rolled) => 85,
+            (WayIn::OptIn, _) => 85,
         };
         if self.way_in == WayIn::OptIn {
             play.leader_changes_in = Some(Dice(!seed).below(first_minutes * TICKS_IN_WINDOW));

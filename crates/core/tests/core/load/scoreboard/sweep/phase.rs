@@ -34,6 +34,8 @@ pub struct Phase {
     pub rescues: Vec<Rescue>,
     pub begins_full: bool,
     pub full_ticks: usize,
+    /// The most ticks in a row with a full pod.
+    pub longest_fill: usize,
     /// The minutes in which a pod became full while none was.
     pub fills: Vec<usize>,
     /// The minutes in which the hints changed.
@@ -109,7 +111,7 @@ impl Phase {
         let earlier_writes = world.writes;
         let mut hints = hints_of(world);
         let mut in_zone = phase.in_zone;
-        let mut was_full = false;
+        let mut full_in_a_row = 0;
         let mut spread = world.spread();
         let mut rested_in = 0;
         let ticks = minutes * TICKS_IN_WINDOW;
@@ -121,11 +123,12 @@ impl Phase {
             let is_full = world.pods.iter().any(Pod::is_full);
             if tick == 0 {
                 phase.begins_full = is_full;
-            } else if is_full && !was_full {
+            } else if is_full && full_in_a_row == 0 {
                 phase.fills.push(minute);
             }
             phase.full_ticks += usize::from(is_full);
-            was_full = is_full;
+            full_in_a_row = if is_full { full_in_a_row + 1 } else { 0 };
+            phase.longest_fill = phase.longest_fill.max(full_in_a_row);
 
             let has_new_hints = !world.pods.iter().map(|pod| &pod.hints).eq(&hints);
             if has_new_hints || tick.is_multiple_of(TICKS_IN_WINDOW) {

@@ -5,18 +5,22 @@ use std::fmt;
 
 use super::super::super::world::{TICKS_IN_WINDOW, float};
 use super::super::play::WayIn;
-use super::case::{Case, Event, NO_ROOM, Traffic};
+use super::case::{Case, NO_ROOM, Traffic};
 use super::phase::{AT_EASE, Phase};
 
 /// A dip of the load can allow a step at any time. So a Service may be busy with its steps at the
 /// end of a play, but for no more than so many minutes.
 const LONGEST_STEPS: usize = 15;
 
+const LONGEST_FILL_OF_POOLS: usize = 2 * TICKS_IN_WINDOW;
+
 /// What can go wrong in a play.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 enum Miss {
     #[strum(to_string = "zonewise's own change fills a pod")]
     Fill,
+    #[strum(to_string = "a pod stays full for over two minutes")]
+    LongFill,
     #[strum(to_string = "a loss under Kubernetes' hints fills a pod")]
     FullAfterLoss,
     #[strum(to_string = "the first hints fill a pod")]
@@ -79,18 +83,11 @@ impl Tally {
         if case.is_promised() {
             scope = Scope::Promised;
         }
-        let fills = |phases| with_room(phases).any(|it| !it.fills.is_empty());
-        // Kept connections leave the load uneven once the pods have changed, under any hints. They
-        // also keep the overload of earlier hints while the traffic grows.
-        if case.traffic == Traffic::Kept && case.has_grown {
-            scope = Scope::Counted;
-            self.judge(case, scope, Miss::Fill, fills(phases));
-        } else if case.traffic == Traffic::Kept && case.event != Event::None {
-            self.judge(case, Scope::Promised, Miss::Fill, fills(&phases[..1]));
-            scope = Scope::Counted;
-            self.judge(case, scope, Miss::Fill, fills(&phases[1..]));
-        } else {
-            self.judge(case, scope, Miss::Fill, fills(phases));
+        let has_fill = with_room(phases).any(|it| !it.fills.is_empty());
+        self.judge(case, scope, Miss::Fill, has_fill);
+        if case.traffic == Traffic::Pools {
+            let is_long = with_room(phases).any(|it| it.longest_fill > LONGEST_FILL_OF_POOLS);
+            self.judge(case, Scope::Counted, Miss::LongFill, is_long);
         }
         match case.way_in {
             WayIn::SafetyNet => self.judge_net(case, scope, phases),
@@ -152,7 +149,7 @@ impl Tally {
             unreachable!("each play has an event");
         };
         if !case.has_grown {
-            // Late traffic and few connections can fill a pod under equal or nearly equal hints.
+            // Late traffic is a surge, and few connections can fill a pod under equal hints.
             let mut scope = scope;
             if !matches!(case.traffic, Traffic::Late | Traffic::Few) {
                 scope = Scope::Promised;
