@@ -10,7 +10,6 @@
 //! and those of calm pods need one. So a calm Service sees a change at once.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::RangeInclusive;
 
 use jiff::Timestamp;
 use zonewise_hints::cluster::parse::pod_id::PodId;
@@ -24,10 +23,9 @@ use crate::sample::routing::{Routing, float, mean};
 /// A mean is known well once its standard error is at most this.
 pub(super) const ERROR: f64 = 0.05;
 
-/// A step waits for so many samples under the present spread: the fewest for calm pods, and the
-/// most for noisy ones. A cost outlasts its samples, and pools take a while to follow new hints.
-const STEP_SAMPLES: RangeInclusive<usize> = 3..=5;
-
+/// A step waits for so many samples under the present hints. A cost outlasts its samples, so even
+/// calm pods take them.
+const STEP_SAMPLES: usize = 3;
 const MOST_SAMPLES: usize = 30;
 
 /// Costs are wrong if they make the variance among peers so many times larger.
@@ -50,9 +48,10 @@ pub(crate) struct PodMeans {
     /// The samples since the means began.
     samples: usize,
     steady_since: Option<Timestamp>,
-    /// The last spread, and how many samples it has had.
+    /// The last step, and how many samples it has had.
     spread: u8,
-    samples_of_spread: usize,
+    is_first_step: bool,
+    samples_of_step: usize,
     /// The median of `surprises`, so that a change of some pods does not pass for noise.
     pub noise: f64,
     /// The variance in each of the last samples.
@@ -89,11 +88,12 @@ impl PodMeans {
             self.restart();
         }
         self.steady_since = reading.pods.steady_since;
-        if self.spread != spread {
-            self.samples_of_spread = 0;
+        let step = (spread, reading.service.is_at_first_step);
+        if (self.spread, self.is_first_step) != step {
+            self.samples_of_step = 0;
         }
-        self.spread = spread;
-        self.samples_of_spread += 1;
+        (self.spread, self.is_first_step) = step;
+        self.samples_of_step += 1;
 
         // 2. A move of the clients affects peers alike, so it does not count as noise.
         let mut known: BTreeMap<_, _> = self.pods.iter().map(|it| (it.pod, *it)).collect();
@@ -174,19 +174,17 @@ impl PodMeans {
 
     fn needed_samples(&self) -> usize {
         if self.spread == EVEN {
-            return self.samples_for_noise().max(*STEP_SAMPLES.start());
+            return self.samples_for_noise().max(STEP_SAMPLES);
         }
         self.samples_for_noise()
     }
 
     /// The samples that the next step waits for. Pods that keep changing must not stop it for ever.
     pub fn missing_samples(&self) -> usize {
-        let (fewest, most) = STEP_SAMPLES.into_inner();
-        let needed = self.samples_for_noise().clamp(fewest, most);
         if self.spread == EVEN {
-            return needed.saturating_sub(self.samples);
+            return STEP_SAMPLES.saturating_sub(self.samples);
         }
-        needed.saturating_sub(self.samples_of_spread)
+        STEP_SAMPLES.saturating_sub(self.samples_of_step)
     }
 
     /// The standard error of a mean.
@@ -198,7 +196,7 @@ impl PodMeans {
     /// The overload that noise explains. Calm pods get no allowance. Their noise then causes a rare
     /// change, but an allowance would leave them overloaded after a burst.
     pub fn allowance(&self) -> f64 {
-        if self.samples_for_noise() <= *STEP_SAMPLES.start() {
+        if self.samples_for_noise() <= STEP_SAMPLES {
             return 0.0;
         }
         DEVIATIONS * self.error()

@@ -3,7 +3,7 @@
 use zonewise_hints::cluster::parse::pod_id::PodId;
 
 use super::busy::BusyWatch;
-use crate::sample::measurement::PodLoads;
+use crate::sample::measurement::{MARGIN, PodLoads};
 use crate::sample::namespace::CachedService;
 use crate::sample::pods::{PodHistory, pods};
 use crate::sample::silence::Silence;
@@ -26,6 +26,8 @@ pub(crate) struct Reading<'a> {
     pub weakest: Option<Weakest>,
     /// The pods' traffic if their suspected costs are true. Only an opt-in knows it.
     pub doubted_loads: Option<&'a PodLoads<'a>>,
+    /// The fraction of the average by which chance can have distorted a pod's load.
+    pub chance: f64,
 }
 
 /// The pod that the average traffic fills most (`weakness.rs`).
@@ -56,6 +58,7 @@ impl<'a> Reading<'a> {
             pods,
             weakest: None,
             doubted_loads: None,
+            chance: MARGIN,
         }
     }
 

@@ -71,12 +71,17 @@ pub(super) fn has_outgrown(stored: f64, measured: f64) -> bool {
     measured > stored + (RESERVE - 1.0) * stored.max(1.0)
 }
 
+/// Whether the `stored` need describes another time than one of so many `pods` does.
+pub(super) fn is_outdated(stored: f64, pods: f64) -> bool {
+    SURPLUS * pods < stored
+}
+
 /// Whether a lower need of so many `pods` is worth a write although it changes no hint.
 pub(super) fn is_far_too_high(service: &CachedService<'_>, demand: &[f64], pods: f64) -> bool {
     let Some(stored) = service.tuning().need.map(Need::pods) else {
         return true;
     };
-    if SURPLUS * pods < stored {
+    if is_outdated(stored, pods) {
         return true;
     }
     // Reports judge the load by the stored need, and must not call a load within the target an overload.

@@ -101,6 +101,7 @@ impl OptInMemory {
             pod_loads: steady.as_ref(),
             doubted_loads: doubted.as_ref(),
             weakest: self.weakness.weakest,
+            chance: reading.chance.max(self.means.error()),
             ..reading
         };
         if let Some(update) = self.start.observe(reading) {

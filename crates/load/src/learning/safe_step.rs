@@ -18,7 +18,6 @@ use super::change::{Comparison, WeightsUpdate};
 use super::prediction::Prediction;
 use crate::judge::fullness::{step_overload, would_be_busy, would_be_nearly_busy};
 use crate::sample::fitting::FittingDemands;
-use crate::sample::measurement::MARGIN;
 use crate::sample::namespace::CachedService;
 use crate::sample::routing::float;
 
@@ -53,7 +52,7 @@ fn overload_of_hints(snapshot: &Snapshot<'_>, estimate: &[f64], reading: Reading
         let fitting = FittingDemands::new(estimate, loads, chance);
         worst_under(snapshot, estimate, &fitting)
     };
-    step_overload(worst(0.0), worst(MARGIN))
+    step_overload(worst(0.0), worst(reading.chance))
 }
 
 /// The highest overload that a `fitting` demand causes under the hints in `snapshot`.

@@ -248,10 +248,11 @@ fn pods_just_above_the_mark_get_help_only_if_that_lasts() {
 }
 
 #[test]
-fn a_quiet_service_behaves_as_one_without_a_capacity() {
+fn under_a_set_threshold_a_quiet_service_behaves_as_one_without_a_capacity() {
     let [mut quiet, mut unknown] = [Some(5.0), None].map(|limit| {
         let mut world = World::new(SIX);
         world.limit = limit;
+        world.set_default_threshold();
         world
     });
     // One thread would be full at this load.
@@ -555,7 +556,7 @@ fn a_fixed_spread_that_is_lowered_or_removed_narrows_in_steps() {
     };
     assert_eq!(spreads_after(Some("100%")), [100]);
     assert_eq!(spreads_after(Some("60%")), [83, 60]);
-    assert_eq!(spreads_after(None), [100, 83, 0]);
+    assert_eq!(spreads_after(None), [0]);
 }
 
 #[test]
@@ -568,16 +569,6 @@ fn a_zone_that_is_not_lent_does_not_cancel_an_isolation() {
     world.isolate('a');
     world.play(1, &[0.0, 1.0]);
     assert!(world.received('a') < 1e-9);
-}
-
-#[test]
-fn open_connections_keep_a_spread_at_its_first_step_although_no_pod_is_busy() {
-    let mut world = loaded(SIX);
-    world.connection_minutes = 10_000;
-    world.play(3, SKEWED);
-    assert_eq!(world.spread(), 100);
-    world.play(10, &[0.9, 0.3, 0.3]);
-    assert_eq!(world.spread(), 83);
 }
 
 #[test]

@@ -190,6 +190,7 @@ fn an_idle_zone_of_one_service_is_not_lent_for_three_hours_while_the_others_have
 #[test]
 fn the_hold_of_an_idle_zone_ends_with_its_load() {
     let mut world = with_room();
+    world.set_default_threshold();
     world.play(10, LEFT);
     assert_eq!(world.play(1, EVEN), 0);
     assert_eq!(world.last().hold, None);
@@ -215,6 +216,7 @@ fn scaled_from(pods: &str) -> Cluster {
     }
     cluster.play(8, 3, EVEN);
     for (number, service) in cluster.services.iter_mut().enumerate() {
+        service.set_default_threshold();
         service.set_pods(LONE_POD);
         service.rename_pods(number);
     }

@@ -34,6 +34,7 @@ fn the_traffic_is_spread_and_stays_so_for_five_hours_under_any_leader() {
 #[test]
 fn more_pods_end_the_spread() {
     let mut world = two_pods();
+    world.set_default_threshold();
     world.play(20, UNEVEN);
     world.set_pods("a a a b b b");
     world.play(8, UNEVEN);

@@ -142,7 +142,7 @@ fn it_ends_with_the_target_even_without_a_leader() {
 
 #[test]
 fn a_namespace_passes_its_target_on_unless_the_service_has_its_own() {
-    for (own, expected) in [(None, 102), (Some("none"), 20), (Some("50%"), 152)] {
+    for (own, expected) in [(None, 102), (Some("none"), 34), (Some("50%"), 152)] {
         let mut world = with_target(SIX);
         annotations(&mut world.scene.namespace)[TARGET] = "40%".into();
         annotations(&mut world.scene.services[0])[TARGET] = own.into();

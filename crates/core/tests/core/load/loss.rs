@@ -31,15 +31,18 @@ fn the_write_that_removes_a_pod_evens_the_load_of_pods_without_headroom() {
 }
 
 #[test]
-fn pods_with_headroom_store_no_need_and_keep_the_configured_threshold() {
-    let mut world = measured(SIX, 0.45);
+fn pods_with_headroom_store_no_need_under_a_set_threshold() {
+    let mut world = World::new(SIX);
+    (world.idle, world.limit) = (0.0, Some(1.0));
+    world.set_default_threshold();
+    world.play(6, &[0.45; 3]);
     assert_eq!(world.stored_annotation(TUNING), None);
     lose(&mut world, 1);
     assert!((0.1..0.201).contains(&world.overload()));
 }
 
 #[test]
-fn the_need_never_raises_the_threshold() {
+fn a_need_that_prepares_for_a_loss_does_not_raise_the_threshold() {
     let mut world = measured(SIX, 0.55);
     assert!(world.stored_annotation(TUNING).unwrap().contains("need="));
     world.set_pods("a a b b c c a a a a");
@@ -48,14 +51,19 @@ fn the_need_never_raises_the_threshold() {
 }
 
 #[test]
-fn the_traffic_returns_to_its_zone_and_the_need_ends_once_the_load_has_fallen() {
+fn the_traffic_returns_to_its_zone_and_the_need_falls_once_the_load_has_fallen() {
     let mut world = measured(SIX, 0.77);
     lose(&mut world, 1);
     world.play(5, &[0.92; 3]);
     let tight = world.in_zone();
 
     world.play(15, &[0.45; 3]);
-    assert_eq!(world.stored_annotation(TUNING), None);
+    assert!(
+        world
+            .stored_annotation(TUNING)
+            .unwrap()
+            .contains("need=3.1,")
+    );
     assert!(world.in_zone() > 0.7 && tight < 0.7, "{tight}");
 }
 

@@ -59,6 +59,7 @@ fn an_upgrade_of_one_zone_after_the_other_fills_no_pod() {
 #[test]
 fn an_overload_without_safe_weights_is_reported_and_gets_help_once_pods_are_busy() {
     let mut world = local(&[0.5; 3]);
+    world.set_default_threshold();
     replace(&mut world, &[6, 7, 8], 1.6);
     world.play(20, &[0.5; 3]);
     assert_eq!(world.stance(), Some(Stance::NoSafeWeights));
@@ -70,6 +71,7 @@ fn an_overload_without_safe_weights_is_reported_and_gets_help_once_pods_are_busy
 #[test]
 fn clients_that_come_to_the_same_pods_change_the_weights() {
     let mut world = local(&[0.5; 3]);
+    world.set_default_threshold();
     world.play(20, &[0.5, 0.5, 0.8]);
     assert!(world.has_learned() && world.overload() < 0.25);
 }

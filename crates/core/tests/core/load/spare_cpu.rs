@@ -2,6 +2,7 @@
 
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_load::TOLERANCE;
 
 use super::start::{fullest, starting};
 use super::world::{SIX, World, annotations};
@@ -60,15 +61,11 @@ fn no_pod_is_planned_more_than_a_third_above_the_average() {
         (SIX, uneven(0.15)),
         (SIX, [0.021, 0.0045, 0.0045]),
     ] {
-        let mut world = starting(pods);
-        for window in 0..60 {
-            world.play(1, &demand);
-            assert!(
-                world.overload() < 0.39,
-                "{pods}, {window}: {}",
-                world.overload()
-            );
-        }
+        let mut world = settled(pods, &demand);
+        assert!(world.overload() < 0.341, "{pods}: {}", world.overload());
+        // The loop tolerates an error of its estimate.
+        let most = fullest(&mut world, 120, &demand) / (demand.iter().sum::<f64>() / 3.0);
+        assert!(most < 1.34 + TOLERANCE, "{pods}: {most}");
         assert_eq!(spare(&world), 34, "{pods}");
         assert!(world.in_zone() > 0.5, "{pods}: {}", world.in_zone());
     }
@@ -213,6 +210,7 @@ fn a_need_alone_keeps_the_configured_threshold() {
     let stored = annotations(&mut world.scene.slices[0]);
     stored[WEIGHTS] = "2025-01-01T00:00:00Z".into();
     stored[TUNING] = "2025-01-01T00:00:00Z spread=0,need=1.5".into();
+    world.demand = QUIET.to_vec();
     world.publish();
     assert!(world.overload() < 0.201);
 }

@@ -21,16 +21,6 @@ fn slight_noise_keeps_no_start_from_ending() {
     }
 }
 
-fn play_to_later_step(world: &mut World, demand: &[f64]) {
-    for _ in 0..20 {
-        world.play(1, demand);
-        if (1..100).contains(&world.spread()) && !is_at_first_step(world) {
-            return;
-        }
-    }
-    panic!("no later step: {:?}", world.tracker.spread());
-}
-
 fn stored_need(world: &World) -> f64 {
     let tuning = world.stored_annotation(TUNING).unwrap_or_default();
     let need = tuning.split(',').find_map(|it| it.strip_prefix("need="));
@@ -40,7 +30,7 @@ fn stored_need(world: &World) -> f64 {
 #[test]
 fn the_need_of_a_peak_does_not_keep_a_smaller_service_spread() {
     let mut world = starting("a a a a b b b b c c c c");
-    play_to_later_step(&mut world, &[0.44, 0.88, 0.88]);
+    world.play(10, &[0.44, 0.88, 0.88]);
     assert!(stored_need(&world) > 10.0);
 
     world.set_pods("a b c");

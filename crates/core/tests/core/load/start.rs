@@ -387,7 +387,7 @@ fn a_start_ends_at_a_fixed_spread() {
     world.publish();
     world.play(10, HALF_EVEN);
     let tuning = world.stored_annotation(TUNING);
-    assert_eq!(tuning.as_deref(), Some("spread=66"));
+    assert_eq!(tuning.as_deref(), Some("spread=66,unanswered=20"));
 }
 
 #[test]
@@ -399,7 +399,7 @@ fn only_the_guess_of_one_thread_holds_a_spread_until_the_capacity_is_set() {
     assert_eq!(wait(&world), SpreadWait::OneCore);
 
     annotations(&mut world.scene.services[0])["zonewise.dev/cpu-capacity"] = "4".into();
-    world.play(3, &demand);
+    world.play(4, &demand);
     assert!(world.has_kubernetes_hints());
 }
 
@@ -468,7 +468,7 @@ fn a_request_that_fits_the_load_does_not_stop_the_start() {
     let mut world = starting("a b c");
     world.limit = None;
     world.request = Some(0.2);
-    world.play(10, &[0.174; 3]);
+    world.play(12, &[0.174; 3]);
     assert!(world.has_kubernetes_hints());
 }
 
@@ -514,6 +514,7 @@ fn kubernetes_hints_pass_for_a_start_only_under_traffic() {
     assert!(fullest(&mut idle, 20, HALF_IN_A) < 0.9);
 
     let mut loaded = with_same_zone(SIX);
+    loaded.set_default_threshold();
     assert_eq!(loaded.play(10, HALF_EVEN), 0);
     assert_eq!(loaded.play(10, IDLE), 0);
 
@@ -607,6 +608,7 @@ fn without_samples_a_fixed_spread_widens_only_if_its_weights_were_learned() {
 #[test]
 fn the_required_pod_count_outlasts_an_hour_without_samples() {
     let mut world = starting(SIX);
+    world.set_default_threshold();
     world.play(20, &[0.6; 3]);
     let tuning = world.stored_annotation(TUNING);
     assert!(tuning.as_ref().unwrap().contains("need="));

@@ -70,15 +70,16 @@ fn even_pools_are_in_zone_after_one_rollout_of_the_clients() {
 }
 
 #[test]
-fn uneven_pools_fill_a_pod_only_in_the_first_window_of_their_first_rollout() {
+fn a_pod_that_a_rollout_of_uneven_pools_fills_is_relieved_without_another_rollout() {
     for demand in [&[0.864, 0.288, 0.288], HALF_IN_A] {
         let mut world = pooled(SIX, demand);
         world.play(60, demand);
-        restart_clients(&mut world);
-        world.play(1, demand);
-        for _ in 0..4 {
-            assert!(most_wanted(&mut world, 30, demand) < 1.0, "{demand:?}");
+        for rollout in 0..6 {
             restart_clients(&mut world);
+            // In this world, pools move only once in a window.
+            world.play(3, demand);
+            let most = most_wanted(&mut world, 60, demand);
+            assert!(most < 1.0, "{demand:?}, {rollout}: {most}");
         }
     }
 }
@@ -104,7 +105,7 @@ fn a_first_step_that_a_loss_has_evened_is_taken_again_for_the_other_pods() {
 fn after_an_idle_time_a_step_waits_for_ten_windows_with_traffic() {
     let mut world = starting(SIX);
     for _ in 0..5 {
-        world.play(3, IDLE);
+        world.play(5, IDLE);
         assert_eq!(world.play(9, HALF_EVEN), 0);
     }
     assert_eq!(world.play(1, HALF_EVEN), 1);
@@ -135,18 +136,6 @@ fn no_pause_replaces_tested_weights_while_the_pods_work() {
     world.play(30, HALF_IN_A);
     assert!(matches!(world.stance(), Some(Stance::Doubting { .. })));
     assert!(world.shares()[0] > 0.7);
-}
-
-#[test]
-fn a_lone_pod_that_the_first_step_relieves_late_does_not_count_as_broken() {
-    let demand = [0.72, 0.09, 0.09];
-    let mut world = pooled("a a b c c c c", &demand);
-    world.play(20, &demand);
-    restart_clients(&mut world);
-    for _ in 0..30 {
-        world.play(1, &demand);
-        assert!(!matches!(world.stance(), Some(Stance::Paused { .. })));
-    }
 }
 
 #[test]

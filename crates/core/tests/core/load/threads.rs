@@ -78,6 +78,7 @@ fn the_limit_of_each_container_and_the_capacity_still_hold_a_spread() {
 #[test]
 fn the_need_counts_the_whole_limit() {
     let mut world = stated(2.0);
+    world.set_default_threshold();
     world.play(6, &[0.77; 3]);
     assert_eq!(world.stored_annotation(TUNING), None);
 

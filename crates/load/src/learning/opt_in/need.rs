@@ -3,7 +3,7 @@
 //!
 //! A raised threshold ends after two windows without samples.
 
-use zonewise_hints::cluster::metadata::need::RESERVE;
+use zonewise_hints::cluster::metadata::need::{Need, RESERVE};
 use zonewise_hints::decide::policy::headroom::DEFAULT_LIMIT;
 use zonewise_hints::planner::allocation::Threshold;
 use zonewise_hints::planner::counts::ROUNDING;
@@ -11,7 +11,7 @@ use zonewise_hints::planner::counts::ROUNDING;
 use super::room::Room;
 use crate::learning::Reading;
 use crate::learning::change::{TOLERANCE, WeightsUpdate, tolerance};
-use crate::learning::needs::{has_outgrown, is_far_too_high};
+use crate::learning::needs::{has_outgrown, is_far_too_high, is_outdated};
 use crate::learning::safe_step::{adds_risk, is_safe, worst_overload};
 use crate::learning::shared::Shared;
 use crate::learning::spread::{HOUR, WIDEST};
@@ -30,8 +30,9 @@ pub(super) fn shrink(
     if shared.idle_hold(reading).is_some() || stored.spread == WIDEST {
         return None;
     }
-    let is_raised = service.is_raised_by(stored);
-    if is_raised && let Some(cause) = cause_to_end_raise(shared, reading) {
+    if service.is_raised_by(stored)
+        && let Some(cause) = cause_to_end_raise(shared, reading)
+    {
         let room = Room::stored(service).without_raise(service);
         return lower_threshold(reading, demand, room, cause);
     }
@@ -41,9 +42,10 @@ pub(super) fn shrink(
     }
 
     // While the hints stay, the weights have rules of their own, which wait for more evidence.
+    // But a CPU target has let a pod get too near its limit for that.
     let comparison = room.compare(service, demand);
     let same_weights = comparison.update_to(service.learned_shares(), ChangeCause::Measured)?;
-    if !is_raised && comparison.keeps_hints(&same_weights) {
+    if !service.is_raised_to_target(stored) && comparison.keeps_hints(&same_weights) {
         return Some(same_weights);
     }
     let update = lower_threshold(reading, demand, room, ChangeCause::NoSpareCpu)?;
@@ -142,13 +144,16 @@ pub(super) fn grow(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpdat
     let mut update = comparison
         .change_to(service.learned_shares(), cause)
         .ok()??;
+    let pods = |room: Room| room.need.map_or(0.0, Need::pods);
+    let is_outdated = is_outdated(pods(stored), pods(room));
     if comparison.keeps_hints(&update) {
-        if !room.raises(service) {
+        if after <= before || !room.raises(service) {
             update.cause = ChangeCause::Measured;
-        } else if stored.raises(service)
-            && room.spare <= stored.spare
-            && !is_far_too_high(service, &demand, room.need?.pods())
-        {
+        }
+        // A threshold that is raised already is worth a write only for a far lower need.
+        let is_due =
+            is_outdated || (after > before && is_far_too_high(service, &demand, pods(room)));
+        if room.raises(service) && stored.raises(service) && !is_due && !reaches_limit {
             return None;
         }
         return Some(update);
@@ -156,11 +161,12 @@ pub(super) fn grow(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpdat
     if is_safe(&demand, &update, reading) {
         return Some(update);
     }
-    // Equal hints would hide the demand for ever. The steps of a spread can reveal it.
+    // Hints for a far higher need, or equal ones, would hide the demand for ever. The steps of a
+    // spread can reveal it.
     if room.need < stored.need
         && !stored.raises(service)
         && reading.is_new
-        && reading.revealing_loads().is_none()
+        && (is_outdated || reading.revealing_loads().is_none())
     {
         return comparison
             .with_spread(WIDEST)
