@@ -86,11 +86,14 @@ impl Steps<'_> {
 
         // Other pods can leave a first step no room, and it is then taken again. Given weights are
         // no guess, so they need none.
-        let has_equal_hints = tuning.spread == spread::WIDEST || service.is_at_first_step;
-        if has_equal_hints && !is_revealed && !service.has_given_weights() {
+        let is_evened =
+            service.is_at_first_step && reading.pod_loads.is_some_and(|it| it.peers.len() == 1);
+        if (tuning.spread == spread::WIDEST || is_evened) && !service.has_given_weights() {
             match self.to_first_step() {
                 // A fixed spread that leaves no room for the first step bounds the load as well.
                 Err(SpreadWait::NoGain) if service.fixed_spread() > 0 => {}
+                // It is stored already, and has yet to reach the hints.
+                Ok(step) if step.stored.tuning() == tuning => return Err(SpreadWait::Samples(1)),
                 step => return step,
             }
         }

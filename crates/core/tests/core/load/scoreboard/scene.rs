@@ -8,7 +8,7 @@ use super::play::{APP, Play, WayIn};
 use super::score::{Figure, Score};
 
 /// The safe start of Overlap and its steps take about so many windows.
-const START_WINDOWS: usize = 8;
+const START_WINDOWS: usize = 12;
 
 /// A test plays a scene with so many seeds if a bound is on the median.
 const MEDIAN_SEEDS: u64 = 15;
