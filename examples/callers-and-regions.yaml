@@ -32,7 +32,7 @@ kind: Service
 metadata:
   name: frontend
   namespace: shop
-spec: {clusterIP: 10.96.0.11, ports: [{port: 80}]}
+spec: {clusterIP: 10.96.0.11, ports: [{port: 80, appProtocol: http}]}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
@@ -57,7 +57,7 @@ metadata:
   annotations:
     service.kubernetes.io/topology-mode: zonewise.dev/Overlap
     zonewise.dev/callers: frontend
-spec: {clusterIP: 10.96.0.12, ports: [{port: 80}]}
+spec: {clusterIP: 10.96.0.12, ports: [{port: 80, appProtocol: http}]}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice

@@ -26,7 +26,7 @@ status: {allocatable: {cpu: "16"}, conditions: [{type: Ready, status: "True"}]}
 apiVersion: v1
 kind: Service
 metadata: {name: web, namespace: shop}
-spec: {clusterIP: 10.96.0.10, ports: [{name: http, port: 80}]}
+spec: {clusterIP: 10.96.0.10, ports: [{name: http, port: 80, appProtocol: http}]}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
@@ -45,7 +45,7 @@ endpoints:
 apiVersion: v1
 kind: Service
 metadata: {name: search, namespace: shop}
-spec: {clusterIP: 10.96.0.11, ports: [{name: http, port: 80}]}
+spec: {clusterIP: 10.96.0.11, ports: [{name: http, port: 80, appProtocol: http}]}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
@@ -65,7 +65,7 @@ endpoints:
 apiVersion: v1
 kind: Service
 metadata: {name: payments, namespace: shop, annotations: {zonewise.dev/weights-from: capacity}}
-spec: {clusterIP: 10.96.0.12, ports: [{name: http, port: 80}], trafficDistribution: PreferSameZone}
+spec: {clusterIP: 10.96.0.12, ports: [{name: http, port: 80, appProtocol: http}], trafficDistribution: PreferSameZone}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
@@ -89,7 +89,7 @@ metadata:
   name: cart
   namespace: shop
   annotations: {service.kubernetes.io/topology-mode: zonewise.dev/Overlap, zonewise.dev/weights-from: load}
-spec: {clusterIP: 10.96.0.13, ports: [{name: http, port: 80}]}
+spec: {clusterIP: 10.96.0.13, ports: [{name: http, port: 80, appProtocol: http}]}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
@@ -117,7 +117,7 @@ endpoints:
 apiVersion: v1
 kind: Service
 metadata: {name: checkout, namespace: shop}
-spec: {clusterIP: 10.96.0.14, ports: [{name: http, port: 80}], trafficDistribution: PreferSameZone}
+spec: {clusterIP: 10.96.0.14, ports: [{name: http, port: 80, appProtocol: http}], trafficDistribution: PreferSameZone}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
@@ -138,7 +138,7 @@ endpoints:
 apiVersion: v1
 kind: Service
 metadata: {name: catalog, namespace: shop}
-spec: {clusterIP: 10.96.0.15, ports: [{name: http, port: 80}], trafficDistribution: PreferSameZone}
+spec: {clusterIP: 10.96.0.15, ports: [{name: http, port: 80, appProtocol: http}], trafficDistribution: PreferSameZone}
 ---
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice

@@ -13,6 +13,7 @@ mod namespaces;
 mod one_step;
 mod plan;
 mod ports_and_routes;
+mod protocols;
 mod random;
 mod reached;
 mod readme;

@@ -21,6 +21,9 @@ pub struct Workload {
     pub hints: Vec<Vec<String>>,
     /// Those of each slice.
     pub annotations: Value,
+    /// The readiness probe of each pod, or null. By default, it is on another port. So it shows
+    /// HTTP/1.1 beside the name of the port, but not that the pod listens.
+    pub probe: Value,
 }
 
 impl Workload {
@@ -34,6 +37,7 @@ impl Workload {
             pods: pods.collect(),
             hints: Vec::new(),
             annotations: json!({}),
+            probe: json!({"httpGet": {"port": 9090}}),
         }
     }
 
@@ -51,6 +55,12 @@ impl Workload {
 
     pub fn annotated(mut self, key: &str, value: &str) -> Self {
         self.service = self.service.annotated(key, value);
+        self
+    }
+
+    /// Its pods show neither that they listen, nor their protocol.
+    pub fn without_probe(mut self) -> Self {
+        self.probe = Value::Null;
         self
     }
 
@@ -115,7 +125,8 @@ impl Workload {
                 "kind": "PodMetrics", "metadata": metadata, "containers": [usage],
                 "timestamp": "2026-01-01T01:00:00Z", "window": "15s",
             }));
-            let container = json!({"name": "app", "resources": {"limits": {"cpu": "1"}}});
+            let mut container = json!({"name": "app", "resources": {"limits": {"cpu": "1"}}});
+            container["readinessProbe"] = self.probe.clone();
             let spec = json!({"containers": [container]});
             objects.push(json!({"kind": "Pod", "metadata": metadata, "spec": spec}));
 

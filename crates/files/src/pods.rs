@@ -1,11 +1,11 @@
-//! Reads the CPU requests and limits of Pods, and their signs. A Pod can hold secrets, so nothing
-//! else of it is kept.
+//! Reads the CPU requests and limits of Pods, their signs and their probed ports. A Pod can hold
+//! secrets, so nothing else of it is kept.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
-use zonewise_hints::cluster::facts::signs::ProxiedServices;
+use zonewise_hints::cluster::facts::signs::{PodInFile, ProxiedServices};
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::usage::pod_resources::PodResources;
@@ -38,14 +38,15 @@ impl PodCpu {
         })
     }
 
-    /// Keeps the Pod's signs, which count even if the files have no metrics.
+    /// Keeps the Pod's signs and probes, which count even if the files have no metrics.
     pub fn add_signs(&self, all: &mut ProxiedServices, default_namespace: &str) {
-        if let Ok(resources) = &self.resources
-            && !resources.signs.is_empty()
-        {
+        if let Ok(resources) = &self.resources {
             let namespace = NameHash::of(self.namespace.as_deref().unwrap_or(default_namespace));
-            all.pod_signs
-                .insert((namespace, self.id), resources.signs.clone());
+            let pod = PodInFile {
+                signs: resources.signs.clone(),
+                probes: resources.probes.clone(),
+            };
+            all.pods.insert((namespace, self.id), pod);
         }
     }
 }

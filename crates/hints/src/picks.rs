@@ -222,7 +222,7 @@ fn share_places(
                 continue;
             }
         }
-        let gain = gain(input, &pick.name, state).unwrap_or(0.0);
+        let gain = overlap_gain(input.cluster, &pick.name, input.settings).unwrap_or(0.0);
         let claim = Claim {
             index,
             saving: size * gain,
@@ -271,8 +271,9 @@ fn rewrites_of_other(
 
 /// How much more of its traffic Overlap would keep in zone than no hints do. It ignores stored
 /// weights, because a Service without a place has none to compare.
-fn gain(input: &PickInput<'_>, name: &str, state: &ServiceState) -> Option<f64> {
-    let mut snapshot = Snapshot::take(input.cluster, Some(name)).with_stored(None);
+pub fn overlap_gain(cluster: &Cluster, name: &str, settings: &Settings) -> Option<f64> {
+    let state = cluster.service(name)?;
+    let mut snapshot = Snapshot::take(cluster, Some(name)).with_stored(None);
     // An even load is the switch for an incident, which should cost no Service its place.
     if snapshot.fixed_spread() == EVEN {
         snapshot = snapshot.without_fixed_spread();
@@ -284,7 +285,7 @@ fn gain(input: &PickInput<'_>, name: &str, state: &ServiceState) -> Option<f64> 
             .filter(|it| it.address_type == address_type);
         let own = without_hints(&own.cloned().collect::<Vec<_>>());
         let slices: Vec<&SliceRecord> = own.iter().map(Arc::as_ref).collect();
-        let trial = Trial::new(&snapshot, name, &slices, input.settings)?;
+        let trial = Trial::new(&snapshot, name, &slices, settings)?;
         let trial = trial.with_heuristic(Heuristic::Overlap).joined();
         let weights = trial.weights(&trial.params()?);
         let unhinted = quality(&by_port(&snapshot, &slices, &weights))?;

@@ -56,7 +56,7 @@ use self::threads::threads_gain;
 use self::threshold::threshold_gain;
 pub use self::totals::StepTotals;
 use self::verdict::Choice;
-pub use self::verdict::{Steps, ThreadsGain, ThresholdGain, WhyNoAction};
+pub use self::verdict::{ProtocolGain, Steps, ThreadsGain, ThresholdGain, WhyNoAction};
 use super::advice::findings::KAFKA;
 use super::cost::{Credit, kubernetes_in_zone};
 use super::input::filter::Filter;
@@ -111,6 +111,9 @@ pub struct ServiceAction {
     pub in_zone: Option<Steps>,
     /// The dollars a month for its traffic that crosses zones. `None` without bytes.
     pub monthly_cost: Option<Steps>,
+    /// What the statement of its protocol would add, if it lacks only that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub protocol_gain: Option<ProtocolGain>,
     /// What the statement of several threads would add, if that is much.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub threads_gain: Option<ThreadsGain>,
@@ -338,6 +341,7 @@ impl Choice {
             bypass: bypass.map(|it| it.summary.clone()),
             lacks_forecast: self.verdict.lacks_forecast,
             is_incidental: self.verdict.is_incidental,
+            protocol_gain: self.protocol_gain(survey),
             overruled: [],
             remedy,
             is_large_and_left_out: self.in_zone().is_none()

@@ -9,6 +9,7 @@ pub(super) mod exposure;
 pub(crate) mod facts;
 pub(crate) mod filled_pods;
 pub(super) mod pods;
+mod protocol;
 pub(super) mod remeasure;
 pub(super) mod row;
 pub(super) mod service;

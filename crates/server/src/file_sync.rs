@@ -149,10 +149,13 @@ fn add_signs(status: &StatusState, proxied: ProxiedServices, sampling: Option<&S
     let mut pods = HashMap::new();
     for name in cluster.service_names() {
         let state = cluster.service(&name).unwrap_or_default();
-        let signs = sources.of(cluster, &name, state.slices.iter()).pods;
-        if !signs.is_empty() {
-            pods.insert(name, SeenPods { cores: None, signs });
-        }
+        let signs = sources.of(cluster, &name, state.slices.iter());
+        let seen = SeenPods {
+            cores: None,
+            signs: signs.pods,
+            probes: signs.probes,
+        };
+        pods.insert(name, seen);
     }
     let picking = Picking {
         sightings: Arc::new(Sightings::new(proxied, pods)),

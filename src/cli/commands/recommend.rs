@@ -6,6 +6,7 @@ mod kubectl;
 mod kustomize;
 mod namespaces;
 mod next_step;
+mod protocols;
 pub(super) mod report;
 mod savings;
 
@@ -343,8 +344,14 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
                 input: answer.input.as_ref(),
             })
         }
-        RecommendOutput::Kubectl => kubectl::print(out, answer, args.cluster.kubeconfig()),
-        RecommendOutput::Kustomize => kustomize::print(out, answer),
+        RecommendOutput::Kubectl => {
+            kubectl::print(out, answer, args.cluster.kubeconfig())?;
+            protocols::comment(out, answer)
+        }
+        RecommendOutput::Kustomize => {
+            kustomize::print(out, answer)?;
+            protocols::comment(out, answer)
+        }
         RecommendOutput::Values => chart_values::print(out, answer),
         RecommendOutput::Table | RecommendOutput::Wide => {
             if args.selection.has_names() {
@@ -363,7 +370,8 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
             report::print_caveats(out, &caveats)?;
             report::print_totals(out, recommendation, answer.bytes.as_ref())?;
             render::wrapped(out, render::DIM, caveats::of_dollars(answer))?;
-            answer.print_next_step(out)
+            answer.print_next_step(out)?;
+            protocols::print(out, answer, args.output == RecommendOutput::Wide)
         }
     }
 }

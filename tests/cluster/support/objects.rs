@@ -100,7 +100,12 @@ pub fn deployment(app: &str, replicas: u32) -> Deployment {
 fn pod_spec(port: u16) -> Value {
     json!({
         "terminationGracePeriodSeconds": 0,
-        "containers": [{"name": "main", "image": "none", "ports": [{"name": "http", "containerPort": port}]}],
+        "containers": [{
+            "name": "main",
+            "image": "none",
+            "ports": [{"name": "http", "containerPort": port}],
+            "livenessProbe": {"httpGet": {"port": 9090}},
+        }],
     })
 }
 

@@ -76,6 +76,7 @@ fn workload(name: &str, loads: [&[u32]; 3]) -> Vec<Value> {
             }));
             let container = json!({
                 "name": "app",
+                "readinessProbe": {"httpGet": {"port": 9090}},
                 "env": [{"name": "PASSWORD", "value": "hunter2"}],
                 "resources": {"limits": {"cpu": "1"}},
             });

@@ -46,10 +46,11 @@ pub fn report_by_pod(
     });
 }
 
-/// Every pod has this CPU limit, and a secret in its environment.
+/// Every pod has this CPU limit, a probe on a port of its own, and a secret in its environment.
 pub fn set_limit(api: &LeaderApi, limit: &str) {
     let container = json!({
         "name": "app",
+        "readinessProbe": {"httpGet": {"port": 9090}},
         "env": [{"name": "PASSWORD", "value": "hunter2"}],
         "resources": {"limits": {"cpu": limit}, "requests": {"cpu": limit}},
     });

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::busy::set_limit;
+use super::busy::{report_by_pod, set_limit, tuning};
 use super::{add, cluster, list, more_lists, more_windows, start, status, until};
 use crate::api_server::Fault;
 use crate::api_server::leading::LeaderApi;
@@ -291,4 +291,78 @@ async fn a_later_opt_in_has_no_saving_before_its_pods_are_read() {
 
     api.set_metrics(usage);
     until("both savings", savings, 2).await;
+}
+
+fn stores_skip(api: &LeaderApi, skip: &str) -> bool {
+    tuning(api).is_some_and(|it| it.contains(&format!("skip={skip}")))
+}
+
+#[tokio::test]
+async fn a_service_without_a_sign_of_http_has_no_place_until_it_states_its_protocol() {
+    let api = cluster();
+    add_plain(&api, "shop/web");
+    let mut service = api.objects.get(Resource::Services, "shop/web");
+    service["spec"]["ports"] = json!([{"name": "http", "port": 80}]);
+    api.objects.put(Resource::Services, service.clone());
+    let pod = json!({"spec": {"containers": [{"name": "app"}]}});
+    api.calls().pod = Some(Fault::Answer(200, pod.to_string()));
+    api.set_metrics(usage);
+    let serve = start(&api, &FLAGS).await;
+    let command = || status(&serve, "services/shop/web", "/services/0/verdict/command");
+    let has_line = || command().to_string().contains("appProtocol");
+    until("the line", has_line, true).await;
+    assert!(!has_place(&api, "shop/web"));
+
+    let stated = service
+        .clone()
+        .with("/spec/ports/0/appProtocol", json!("http"));
+    api.objects.put(Resource::Services, stated);
+    until("a place", || has_place(&api, "shop/web"), true).await;
+    api.objects.put(Resource::Services, service);
+    until("a skip", || stores_skip(&api, "UnknownProtocol"), true).await;
+}
+
+#[tokio::test]
+async fn the_name_of_the_port_suffices_for_a_leader_that_may_not_read_pods() {
+    let api = cluster();
+    add_plain(&api, "shop/web");
+    set_limit(&api, "1");
+    api.calls().forbids_pods_in = Some("shop");
+    api.set_metrics(usage);
+    let _serve = start(&api, &FLAGS).await;
+    until("a place", || has_place(&api, "shop/web"), true).await;
+}
+
+#[tokio::test]
+async fn a_pod_that_stays_full_under_equal_hints_ends_overlap_until_the_pods_are_replaced() {
+    let api = cluster();
+    add_plain(&api, "shop/web");
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    for endpoint in slice["endpoints"].as_array_mut().unwrap() {
+        *endpoint = endpoint.clone().hinted(super::ZONES);
+    }
+    let time = "2026-01-01T00:00:00Z";
+    let slice = slice.annotated(super::WEIGHTS, time);
+    let slice = slice.annotated(
+        "zonewise.dev/tuning",
+        format!("{time} spread=100,cause=start"),
+    );
+    api.objects.put(Resource::EndpointSlices, slice);
+    set_limit(&api, "500m");
+    report_by_pod(&api, |pod| if pod == 4 { 500 } else { 150 }, "one", "100ms");
+    let _serve = start(&api, &FLAGS).await;
+    until("a skip", || stores_skip(&api, "FullPod"), true).await;
+
+    report_by_pod(&api, |_| 150, "one", "100ms");
+    for (replaced, is_skipped) in [(5, true), (6, false)] {
+        let picks = || api.calls().ingress_lists;
+        rises_by("picks", 2, picks).await;
+        let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+        for number in 0..replaced {
+            slice["endpoints"][number]["addresses"] = json!([format!("10.9.0.{number}")]);
+        }
+        api.objects.put(Resource::EndpointSlices, slice);
+        rises_by("picks", 3, picks).await;
+        until("the pick", || stores_skip(&api, "FullPod"), is_skipped).await;
+    }
 }

@@ -44,7 +44,9 @@ fn patched(workload: &Workload, kind: &str, patch: &Value) -> Vec<Value> {
 
 fn with_resource(name: &str) -> Value {
     let limits = json!({"cpu": "1", name: "1"});
-    json!({"spec": {"containers": [{"name": "app", "resources": {"limits": limits}}]}})
+    let mut container = json!({"name": "app", "resources": {"limits": limits}});
+    container["readinessProbe"] = json!({"httpGet": {"port": 8080}});
+    json!({"spec": {"containers": [container]}})
 }
 
 fn with_sidecar(name: &str) -> Value {

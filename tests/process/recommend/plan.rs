@@ -171,7 +171,7 @@ fn a_named_service_has_the_action_of_the_whole_plan() {
 #[test]
 fn a_service_with_auto_stands_in_the_way_only_if_its_spare_cpu_can_not_keep_its_hints() {
     let reason = json!([{"namespace": "shop", "reason": "LessInZone", "service": "shop/auto"}]);
-    for (in_one_zone, in_others, expected) in [(400, 50, reason), (150, 50, json!([]))] {
+    for (in_one_zone, in_others, expected) in [(400, 50, reason), (78, 50, json!([]))] {
         let mut auto = quiet("shop/auto").annotated(TOPOLOGY_MODE, "Auto");
         auto.hint_own_zones();
         for (zone, millicores) in &mut auto.pods {
@@ -243,7 +243,7 @@ fn leaders_picks(folder: &Folder, workloads: &[Workload]) -> BTreeSet<String> {
         let cores = it.pods.iter().map(|(_, used)| f64::from(*used) / 1000.0);
         let seen = SeenPods {
             cores: cores.reduce(|sum, next| sum + next),
-            signs: Vec::new(),
+            ..SeenPods::default()
         };
         (it.key().into(), seen)
     });

@@ -200,6 +200,33 @@ fn a_key_that_lacks_its_longer_prefix_gets_the_whole_key_as_advice() {
 }
 
 #[test]
+fn an_own_opt_in_gets_a_warning_if_a_port_suggests_open_connections() {
+    const OVERLAP: &str = "zonewise.dev/Overlap";
+    let overruled = json!({MODE: OVERLAP, "recommend.zonewise.dev/follows-hints": "true"});
+    for (annotations, port, is_warned) in [
+        (json!({MODE: OVERLAP}), "grpc", true),
+        (json!({MODE: OVERLAP}), "main", false),
+        (overruled, "grpc", false),
+        (json!({}), "grpc", false),
+    ] {
+        let ports = json!([{"name": port, "port": 80}]);
+        let web = service("web", &annotations).with("/spec/ports", ports);
+        let reply = send(&review(&web, None));
+        assert_eq!(reply.refused, None);
+        assert_eq!(reply.reason == "OpenConnections", is_warned, "{reply:?}");
+        assert_eq!(reply.warnings.len(), usize::from(is_warned), "{reply:?}");
+    }
+}
+
+#[test]
+fn a_namespace_may_say_that_its_services_follow_hints() {
+    let shop = json!({"kind": "Namespace", "metadata": {"name": "shop"}});
+    let shop = shop.annotated("recommend.zonewise.dev/follows-hints", "true");
+    let reply = send(&review(&shop, None));
+    assert_eq!((reply.decision, reply.warnings), ("Allowed", Vec::new()));
+}
+
+#[test]
 fn an_unknown_statement_of_threads_is_never_denied() {
     for (value, decision) in [("several", "Allowed"), ("auto", "Allowed"), ("4", "Warned")] {
         let annotations = json!({"cpu.zonewise.dev/threads": value});

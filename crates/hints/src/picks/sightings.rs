@@ -3,7 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 
-use crate::cluster::facts::signs::{ProxiedServices, ServiceSigns};
+use crate::cluster::facts::protocol::SeenProbes;
+use crate::cluster::facts::signs::{PodInFile, ProxiedServices, ServiceSigns};
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
 use crate::cluster::records::slice::{EndpointRecord, SliceRecord};
@@ -29,14 +30,17 @@ pub struct SeenPods {
     /// The CPU that the ready ones use. `None` if none has a sample.
     pub cores: Option<f64>,
     pub signs: Vec<PodSign>,
+    pub probes: SeenProbes,
 }
 
 impl SeenPods {
     pub fn of(state: &ServiceState, samples: &Samples) -> Self {
         let endpoints = all_endpoints(state.slices.iter());
+        let in_pods = pod_signs(state, &endpoints, Some(samples), |_| None);
         Self {
             cores: ready_cores(state, samples),
-            signs: pod_signs(state, &endpoints, Some(samples), |_| None),
+            signs: in_pods.pods,
+            probes: in_pods.probes,
         }
     }
 }
@@ -61,7 +65,11 @@ impl Sightings {
             sampling: None,
             bypassed_pods: self.bypassed_pods.clone(),
         };
-        let in_pods = self.pods.get(service).map(|it| it.signs.clone());
+        let in_pods = self.pods.get(service).map(|it| ServiceSigns {
+            bypass: None,
+            pods: it.signs.clone(),
+            probes: it.probes.clone(),
+        });
         let endpoints = all_endpoints(slices);
         sources.with_routes(cluster, service, &endpoints, in_pods.unwrap_or_default())
     }
@@ -104,15 +112,19 @@ fn pod_signs<'s>(
     state: &ServiceState,
     endpoints: &[&EndpointRecord],
     samples: Option<&Samples>,
-    in_files: impl Fn(PodId) -> Option<&'s [PodSign]>,
-) -> Vec<PodSign> {
+    in_files: impl Fn(PodId) -> Option<&'s PodInFile>,
+) -> ServiceSigns {
     let mut all = Vec::new();
+    let mut probes = Vec::new();
     let mut have_all_left_ambient = true;
     for pod in endpoints.iter().filter_map(|it| it.pod) {
-        let mut signs = in_files(pod).unwrap_or_default().to_vec();
+        let in_file = in_files(pod);
+        let mut signs = in_file.map_or_default(|it| it.signs.to_vec());
+        probes.extend(in_file.map(|it| &it.probes));
         if let Some(samples) = samples
-            && samples.of(pod).is_some()
+            && let Some(sample) = samples.of(pod)
         {
+            probes.extend(samples.resources(sample).map(|it| &it.probes));
             signs.extend(samples.signs(pod));
             have_all_left_ambient &= signs.contains(&PodSign::NotAmbient);
         }
@@ -127,7 +139,11 @@ fn pod_signs<'s>(
     all.retain(|it| *it != PodSign::NotAmbient || have_all_left_ambient);
     all.sort_unstable();
     all.dedup();
-    all
+    ServiceSigns {
+        bypass: None,
+        pods: all,
+        probes: SeenProbes::of(probes.into_iter()),
+    }
 }
 
 /// A Service through which traffic may reach its pods without hints.
@@ -165,10 +181,7 @@ impl<'a> SignSources<'a> {
     ) -> ServiceSigns {
         let (namespace, _) = split(service);
         let samples = self.sampling.and_then(|it| it.samples.get(namespace));
-        let in_files = |pod| {
-            let signs = self.proxied?.pod_signs.get(&(NameHash::of(namespace), pod));
-            signs.map(Box::as_ref)
-        };
+        let in_files = |pod| self.proxied?.pods.get(&(NameHash::of(namespace), pod));
         let endpoints = all_endpoints(slices);
         let state = cluster.service(service).unwrap_or_default();
         let in_pods = pod_signs(&state, &endpoints, samples, in_files);
@@ -181,11 +194,11 @@ impl<'a> SignSources<'a> {
         cluster: &Cluster,
         service: &str,
         endpoints: &[&EndpointRecord],
-        in_pods: Vec<PodSign>,
+        in_pods: ServiceSigns,
     ) -> ServiceSigns {
         let mut signs = ServiceSigns {
             bypass: self.route(cluster, service),
-            pods: in_pods,
+            ..in_pods
         };
         if signs.bypass.is_some() {
             return signs;

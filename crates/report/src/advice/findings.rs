@@ -336,7 +336,9 @@ fn service_facts<'a>(advice: &'a Advice<'_>) -> Option<&'a ServiceFacts> {
 }
 
 fn open_connections(advice: &Advice<'_>) -> Option<String> {
-    if advice.is_blocked() || !advice.objects(&Objection::OpenConnections) {
+    // A Service that has opted in gets its hints, whatever else blocks the advice.
+    let is_moot = advice.is_blocked() && advice.run.overall.params.is_none();
+    if is_moot || !advice.objects(&Objection::OpenConnections) {
         return None;
     }
     let facts = service_facts(advice)?;

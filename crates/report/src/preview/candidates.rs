@@ -5,9 +5,10 @@
 //!
 //! Example: 3/2/2 pods use 25 % each, which is 1.75 pods in all. Two pods would be at 88 %.
 //!
-//! Hints can't move open connections away from a full pod. So a gRPC Service is a candidate only if
-//! its smallest pod could carry all of the traffic. Idle pods show nothing of that. Other lasting
-//! protocols get no such exception, because CPU is rarely what limits a database or a broker.
+//! Hints can't move open connections away from a full pod. So a Service with gRPC or an unknown
+//! protocol is a candidate only if its smallest pod could carry all of the traffic. Idle pods show
+//! nothing of that. Other lasting protocols get no such exception, because CPU is rarely what limits
+//! a database or a broker.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -86,33 +87,44 @@ impl NetPreview {
     pub(crate) fn try_candidate(&mut self, survey: &Survey<'_>, name: &Arc<str>) {
         let cluster = survey.cluster;
         // The pods of an isolated zone are idle, and zonewise gives no advice meanwhile.
-        if cluster.capacity().isolation.is_empty()
-            && may_be_candidate(cluster, name, survey.settings)
-            // Only a Service without hints has this objection, so the field would hide it.
-            && !survey.objections(name).contains(&Objection::IdlePods)
+        if !cluster.capacity().isolation.is_empty()
+            || !may_be_candidate(cluster, name, survey.settings)
         {
-            survey.assuming(name, with_field, |survey| {
-                if let Err(reason) = self.judge_with_field(survey, name) {
-                    let service = name.clone();
-                    self.candidates_not_judged
-                        .push(WithoutForecast { service, reason });
-                }
-            });
+            return;
         }
+        // The field would hide these objections, which only a Service without hints has.
+        let objections = survey.objections(name);
+        if objections.contains(&Objection::IdlePods) || objections.contains(&Objection::FullPod) {
+            return;
+        }
+        let is_unknown = objections.contains(&Objection::UnknownProtocol);
+        survey.assuming(name, with_field, |survey| {
+            if let Err(reason) = self.judge_with_field(survey, name, is_unknown) {
+                let service = name.clone();
+                self.candidates_not_judged
+                    .push(WithoutForecast { service, reason });
+            }
+        });
     }
 
     /// The cluster has the Service as it would be with the field.
-    fn judge_with_field(&mut self, survey: &Survey<'_>, name: &Arc<str>) -> Result<(), NoForecast> {
+    fn judge_with_field(
+        &mut self,
+        survey: &Survey<'_>,
+        name: &Arc<str>,
+        is_unknown: bool,
+    ) -> Result<(), NoForecast> {
         let snapshot = Snapshot::take(survey.cluster, Some(name));
         if Cover::of(&snapshot, name, survey.settings) != Some(Cover::Protected) {
             return Ok(());
         }
         let state = survey.cluster.service(name).unwrap_or_default();
-        let is_grpc = keeps_only_grpc(&state);
+        let may_be_grpc = is_unknown || keeps_only_grpc(&state);
+        if may_be_grpc && survey.platform.broken_connections.affect(&state) {
+            return Ok(());
+        }
         let is_harmless = |objection: &Objection| match objection {
-            Objection::OpenConnections => {
-                is_grpc && !survey.platform.broken_connections.affect(&state)
-            }
+            Objection::OpenConnections | Objection::UnknownProtocol => may_be_grpc,
             // The preview changes no Service.
             Objection::Owner(_) | Objection::Bypass(Bypass::Twin(_)) => true,
             _ => false,
@@ -140,7 +152,7 @@ impl NetPreview {
             return Ok(());
         }
         let demand = Demand::measure(&load, name, timing.moment)?;
-        if is_grpc && demand.is_idle {
+        if may_be_grpc && demand.is_idle {
             return Ok(());
         }
         let week = Week::of(survey, name, &demand);
@@ -150,7 +162,7 @@ impl NetPreview {
         let has_headroom = |peaks, usable: &dyn Fn(&Container) -> f64| {
             let fullness = Fullness::of(&demand, peaks, usable);
             // Open connections explain an uneven load, so only their sum counts.
-            if is_grpc {
+            if may_be_grpc {
                 return fits_into_one_pod(&fullness, &pods);
             }
             has_headroom(&fullness, &pods)

@@ -88,7 +88,7 @@ pub(super) fn choose(
         choice.verdict = inherited_net(survey, planned, &choice).unwrap_or(choice.verdict);
     }
 
-    let guesses = guesses(&choice.row, &state);
+    let guesses = guesses(&choice.row, &state, &survey.objections(name));
     if choice.verdict.action == Action::None && !guesses.is_empty() {
         let overruled = survey.assuming(name, ServiceState::following_hints, judge);
         choice = choice.noting_guesses(overruled.flatten()?, &guesses);

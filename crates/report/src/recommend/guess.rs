@@ -4,21 +4,33 @@
 //! knows better sets `recommend.zonewise.dev/follows-hints`, and all reports then drop the guesses.
 //! That annotation overrules no fact, so a refusal offers it only if it would lead to an action.
 
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::store::ServiceState;
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::Keyword;
 
-use super::verdict::{ActionVerdict, Choice, WhyNoAction};
+use super::savings::cost_of_all_bytes;
+use super::verdict::{ActionVerdict, Choice, ProtocolGain, WhyNoAction};
 use crate::advice::findings::{KAFKA, STAY_OPEN};
 use crate::advice::output::DoubtReport;
 use crate::input::recommended::Action;
+use crate::input::survey::Survey;
+use crate::lists::bypassed::bypass_caveat;
 use crate::records::row::ServiceRow;
 
 /// The guesses that speak against hints, as lowercase clauses.
-pub(super) fn guesses(row: &ServiceRow, state: &ServiceState) -> Vec<Keyword> {
+pub(super) fn guesses(
+    row: &ServiceRow,
+    state: &ServiceState,
+    objections: &[Objection],
+) -> Vec<Keyword> {
     let caveats = row.doubts.iter().filter(|it| it.is_guess());
     let mut guesses: Vec<Keyword> = caveats.map(|it| it.summary.clone()).collect();
     if state.stays_open() {
         guesses.push(STAY_OPEN.into());
+    }
+    if objections.contains(&Objection::UnknownProtocol) {
+        guesses.push("nothing shows HTTP/1.1".into());
     }
     guesses
 }
@@ -46,6 +58,20 @@ impl Choice {
             *message = format!("{message} Its signs: {}.", guesses.join("; "));
         }
         self
+    }
+
+    /// `None` unless the Service would gain from a statement of its protocol alone.
+    pub(super) fn protocol_gain(&self, survey: &Survey<'_>) -> Option<ProtocolGain> {
+        let steps = self.if_overruled?;
+        let in_zone = steps.end - steps.now;
+        if in_zone < MIN_CHANGE || bypass_caveat(&self.row).is_some() {
+            return None;
+        }
+        Some(ProtocolGain {
+            command: survey.protocol_command(&self.service)?,
+            in_zone,
+            monthly_saving: cost_of_all_bytes(survey, &self.service).map(|it| it * in_zone),
+        })
     }
 
     /// The `owner` would revert an action.

@@ -57,6 +57,8 @@ pub enum WhyNoAnnotation {
     RewriteLimit,
     /// The data plane would not follow the hints.
     DataPlane,
+    /// It would help no Service, and skip one because nothing shows its protocol.
+    UnknownProtocol,
     /// The load of the Services that it would hint is unknown, or the input lacks objects.
     NoData,
     /// It would help no Service.
@@ -329,6 +331,8 @@ fn why_futile(choices: &[&Choice]) -> Option<WhyNoAnnotation> {
         Some(WhyNoAnnotation::RewriteLimit)
     } else if any(&|it| it.effect == Effect::Skipped(Skip::DataPlane)) {
         Some(WhyNoAnnotation::DataPlane)
+    } else if any(&|it| it.effect == Effect::Skipped(Skip::UnknownProtocol)) {
+        Some(WhyNoAnnotation::UnknownProtocol)
     } else if any(&|it| it.lacks_input) {
         Some(WhyNoAnnotation::NoData)
     } else {

@@ -270,6 +270,18 @@ impl Steps {
     }
 }
 
+/// What the statement that a Service speaks HTTP/1.1 would add to the figures in the end.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ProtocolGain {
+    /// The shell command that states it.
+    pub command: String,
+    /// The part of the Service's traffic that would also stay in zone.
+    pub in_zone: f64,
+    /// The dollars a month that this would save. `None` without bytes.
+    pub monthly_saving: Option<f64>,
+}
+
 /// What the statement of several threads would add to the figures in the end.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -231,7 +231,7 @@ impl<'a> Candidate<'a> {
 
 fn remedy_for(skip: Skip) -> Option<Work> {
     match skip {
-        Skip::OpenConnections | Skip::IdlePods => Some(Work::ConnectionAge),
+        Skip::OpenConnections | Skip::IdlePods | Skip::FullPod => Some(Work::ConnectionAge),
         Skip::DataPlane => Some(Work::DataPlane),
         Skip::NoGain => Some(Work::MorePods),
         _ => None,

@@ -3,8 +3,10 @@
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure, Utilization};
+use zonewise_hints::picks::overlap_gain;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::{Reason, Skip};
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::{busiest, count, share, short_list};
 use zonewise_load::Silence;
 
@@ -42,6 +44,7 @@ pub struct Diagnosis {
     /// The verdict as sentences.
     pub message: String,
     /// The shell command that evens the traffic, if that helps and a setting of the Service does it.
+    /// For a Service that is skipped for its unknown protocol, the command states that.
     pub command: Option<String>,
 }
 
@@ -65,11 +68,33 @@ impl Diagnosis {
                 count(pods, "dead pod")
             )),
             Some(Trouble::Unprotected) => problem("The safety net can't protect the Service."),
-            None => match unknown_load(run, row, &load) {
-                Some(message) => Self::new(Condition::NotMeasured, message.into()),
-                None => Self::new(Condition::Healthy, healthy(run, row, advice)),
-            },
+            None => Self::without_trouble(run, row, advice, &load),
         })
+    }
+
+    fn without_trouble(
+        run: &DryRun<'_>,
+        row: &ServiceRow,
+        advice: &Advice<'_>,
+        load: &str,
+    ) -> Self {
+        let mut verdict = match unknown_load(run, row, load) {
+            Some(message) => Self::new(Condition::NotMeasured, message.into()),
+            None => Self::new(Condition::Healthy, healthy(run, row, advice)),
+        };
+        if run.overall.reason == Some(Reason::Skipped(Skip::UnknownProtocol))
+            && let Some(gain) = overlap_gain(run.cluster, run.service, run.settings)
+            && gain >= MIN_CHANGE
+            && let Some(command) = run.survey.protocol_command(run.service)
+        {
+            verdict.message = format!(
+                "{} If it speaks only HTTP/1.1, this command gains up to {:.0} points in zone:",
+                verdict.message,
+                100.0 * gain
+            );
+            verdict.command = Some(command);
+        }
+        verdict
     }
 
     fn of_overload(
@@ -198,6 +223,9 @@ fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
         }
         Some(Reason::Skipped(Skip::RewriteLimit)) => {
             "the Service has no hints, because others have used up the limit on rewrites."
+        }
+        Some(Reason::Skipped(Skip::UnknownProtocol)) => {
+            "the Service has no hints, because nothing shows its protocol."
         }
         _ if run.net().is_some() && run.snapshot.invalid_mode().is_some() => {
             "zonewise.dev/mode is invalid, and the safety net ignores it."

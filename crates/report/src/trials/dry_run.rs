@@ -35,7 +35,7 @@ pub(crate) struct DryRun<'a> {
     pub cluster: &'a Cluster,
     pub snapshot: &'a Snapshot<'a>,
     pub settings: &'a Settings,
-    survey: &'a Survey<'a>,
+    pub survey: &'a Survey<'a>,
     /// Its requirement is what remains for the annotations of this Service.
     pub data_plane: DataPlane,
     pub cpu: ServiceCpu,

@@ -8,6 +8,7 @@
 //! saving for traffic that bypasses their hints.
 
 mod clocks;
+mod full_pods;
 mod reading;
 
 use std::collections::BTreeSet;
@@ -31,6 +32,7 @@ use zonewise_hints::settings::{Mode, Settings};
 use zonewise_report::TrafficTable;
 
 use self::clocks::Clocks;
+use self::full_pods::{FullPods, has_full_pod};
 use self::reading::{REFRESH_WINDOWS, Reads, Subject, Subjects};
 use super::lease::Leadership;
 use super::load::proposals::{Proposal, Proposals};
@@ -68,6 +70,7 @@ pub(crate) struct Picker {
 struct Term {
     reads: Reads,
     clocks: Clocks,
+    full_pods: FullPods,
     log: ChangeLog,
     read_at: Option<Instant>,
     /// Whether a Service inherited Overlap at the last read.
@@ -202,7 +205,9 @@ impl Picker {
     /// Proposes the changes that the `picking` calls for, and adds its reasons. Until each
     /// namespace has had its turn, the Services can't be compared, so only a refusal takes effect.
     fn apply(&self, mut picking: Picking, term: &mut Term) -> Picking {
-        let Ok(Picks(all)) = catch_unwind(AssertUnwindSafe(|| self.picks(&picking))) else {
+        let released = term.full_pods.released(&self.cluster);
+        let picks = || self.picks(&picking, released);
+        let Ok(Picks(all)) = catch_unwind(AssertUnwindSafe(picks)) else {
             tracing::warn!("picking Services panicked, which is a bug; all picks stay");
             return picking;
         };
@@ -211,13 +216,17 @@ impl Picker {
         if is_complete {
             displaced = term.clocks.observe(&all, self.window, Instant::now());
         }
+        let full = all.iter().filter_map(|it| self.with_full_pod(it));
+        let stayed_full = term.full_pods.lasting(full, self.window, Instant::now());
         for pick in all.iter().filter(|it| it.is_writable) {
             let mut wanted = pick.wanted;
+            if stayed_full.contains(&pick.name) {
+                wanted = Pick::Skipped(Skip::FullPod);
+            } else if displaced.contains(&pick.name) {
+                wanted = Pick::Skipped(Skip::RewriteLimit);
+            }
             if !is_complete && wanted == Pick::Placed {
                 continue;
-            }
-            if displaced.contains(&pick.name) {
-                wanted = Pick::Skipped(Skip::RewriteLimit);
             }
             if (wanted == Pick::Placed) != (pick.present == Pick::Placed) {
                 self.propose(&pick.name, wanted);
@@ -229,12 +238,27 @@ impl Picker {
         picking
     }
 
-    fn picks(&self, picking: &Picking) -> Picks {
+    /// The name and the spread of a Service that has a place and a full pod.
+    fn with_full_pod(&self, pick: &ServicePick) -> Option<(Arc<str>, u8)> {
+        let cpu = self.state.loads.cpu.of_service(&pick.name);
+        if pick.present != Pick::Placed || !has_full_pod(&cpu) {
+            return None;
+        }
+        let stored = self.cluster.service(&pick.name)?.stored_weights()?;
+        Some((pick.name.clone(), stored.tuning().spread))
+    }
+
+    /// The `released` Services wait for a place, whatever their slices store.
+    fn picks(&self, picking: &Picking, released: Vec<Arc<str>>) -> Picks {
+        let waiting = released
+            .into_iter()
+            .map(|it| (it, Pick::Skipped(Skip::Waiting)));
         // A place that is not stored yet is taken all the same.
         let pending = self.proposals.pending_places().into_iter();
-        let cluster = &self.cluster.assuming(pending.filter_map(|name| {
-            let placed = self.cluster.service(&name)?.with_pick(Pick::Placed);
-            Some((name, Arc::new(placed)))
+        let assumed = waiting.chain(pending.map(|it| (it, Pick::Placed)));
+        let cluster = &self.cluster.assuming(assumed.filter_map(|(name, pick)| {
+            let state = self.cluster.service(&name)?.with_pick(pick);
+            Some((name, Arc::new(state)))
         }));
         let scopes = self.state.scopes.load_full();
         let traffic = (self.traffic)();

@@ -79,8 +79,9 @@ impl ControllerState {
             let [before, after] = [&old, &new].map(|picking| {
                 let pods = picking.sightings.pods.get(&name);
                 let signs = pods.map_or_default(|it| &*it.signs);
+                let probes = pods.map(|it| &it.probes);
                 let is_examined = picking.examined.contains(&name);
-                (picking.reasons.get(&name), signs, is_examined)
+                (picking.reasons.get(&name), signs, probes, is_examined)
             });
             if affects_all || before != after {
                 cluster.changes().note_advice(&name);

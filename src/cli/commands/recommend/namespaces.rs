@@ -45,6 +45,7 @@ fn cause(reason: WhyNoAnnotation, services: &str) -> String {
         Why::LessInZone => format!("{services} would keep less traffic in zone"),
         Why::RewriteLimit => "the limit on rewrites has no room".into(),
         Why::DataPlane => "it does not suit the data plane".into(),
+        Why::UnknownProtocol => "no Service that would gain shows HTTP/1.1".into(),
         Why::NoData if !services.is_empty() => {
             format!("it would give Overlap to {services}, whose objects are missing or malformed")
         }

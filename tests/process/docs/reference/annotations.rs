@@ -105,9 +105,9 @@ const KEYS: &[[&str; 4]] = &[
     ],
     [
         "recommend.zonewise.dev/follows-hints",
-        "Service",
+        "Service, Namespace",
         "`true`",
-        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service, or that its owner would revert a change. `recommend` can then give it an action, and an inherited Overlap can hint it",
+        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service, or that its owner would revert a change. `recommend` can then give it an action, and an inherited Overlap can hint it. It also stands in for a sign of HTTP/1.1, and ends the guard for elected pods. On a Namespace, it only stands in for that sign",
     ],
     [
         "recommend.zonewise.dev/elsewhere",

@@ -3,11 +3,13 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
+use zonewise_hints::cluster::facts::protocol::SeenProbes;
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::metadata::annotations::{FOLLOWS_HINTS, HEURISTIC, ISOLATE, SPREAD};
 use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
+use zonewise_hints::cluster::usage::pod_resources::PodResources;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
 use zonewise_hints::decide::policy::{Policy, stored_pick};
 use zonewise_hints::picks::{Displacement, Picks, SeenPods, Sightings};
@@ -70,7 +72,14 @@ impl Fixture {
 
     /// Those of a leader that has read only the pods of shop/web, and found these `signs`.
     fn leaders_picks(&self, signs: Vec<PodSign>) -> Picks {
-        let web = ("shop/web".into(), SeenPods { cores: None, signs });
+        self.picks_after(SeenPods {
+            signs,
+            ..SeenPods::default()
+        })
+    }
+
+    fn picks_after(&self, seen: SeenPods) -> Picks {
+        let web = ("shop/web".into(), seen);
         let cluster = self.writer().cluster();
         let sightings = Sightings::new(ProxiedServices::default(), [web].into());
         let platform = (DataPlane::default(), Platform::default());
@@ -401,7 +410,95 @@ fn idle_pods_keep_a_service_from_a_place_but_take_none_away() {
 #[test]
 fn a_stored_skip_of_an_unknown_name_waits_for_the_leader() {
     let mut env = with_leader(json!({}));
-    env.add(skipped_slice().annotated(TUNING, format!("{TIME} spread=0,skip=Unheard")));
+    env.add(skipped_slice().annotated(TUNING, format!("{TIME} spread=0,skip=NoEffect")));
     assert_eq!(env.pick(), Some(Pick::Skipped(Skip::Waiting)));
     assert_eq!(env.leaders_picks(Vec::new()).0[0].wanted, Pick::Placed);
+}
+
+/// What a leader sees of a pod with this readiness `probe`.
+fn read(probe: &Value) -> SeenProbes {
+    let pod = json!({"spec": {"containers": [{"readinessProbe": probe}]}});
+    SeenProbes::Read(PodResources::read(&pod).probes)
+}
+
+fn get(port: u16) -> SeenProbes {
+    read(&json!({"httpGet": {"port": port}}))
+}
+
+/// The slice with ports of these `names`, whose numbers begin at 8080.
+fn with_ports(slice: Value, names: &[&str]) -> Value {
+    let ports = names.iter().zip(8080..);
+    let ports = ports.map(|(name, port)| json!({"name": name, "port": port}));
+    slice.with("/ports", Value::from_iter(ports))
+}
+
+impl Fixture {
+    fn wanted(&self, probes: SeenProbes) -> Pick {
+        let seen = SeenPods {
+            probes,
+            ..SeenPods::default()
+        };
+        self.picks_after(seen).0[0].wanted
+    }
+}
+
+const UNKNOWN: Pick = Pick::Skipped(Skip::UnknownProtocol);
+
+#[test]
+fn the_leader_picks_only_a_service_whose_main_ports_show_http() {
+    let none = || read(&Value::Null);
+    let tcp = read(&json!({"tcpSocket": {"port": 8080}}));
+    for (names, probes, expected) in [
+        (&["main"][..], none(), UNKNOWN),
+        (&["main"], tcp, UNKNOWN),
+        (&["main"], get(8080), Pick::Placed),
+        (&["main"], get(9090), UNKNOWN),
+        (&["http"], none(), UNKNOWN),
+        (&["http"], get(9090), Pick::Placed),
+        (&["http"], get(15020), UNKNOWN),
+        (&["shop-https"], get(9090), Pick::Placed),
+        (&["web"], get(9090), Pick::Placed),
+        (&["webhook"], get(9090), UNKNOWN),
+        (&["main", "metrics"], get(8080), Pick::Placed),
+        (&["main", "http-metrics"], get(8081), UNKNOWN),
+        (&["http", "peers"], get(8080), UNKNOWN),
+        (&["http"], SeenProbes::Forbidden, Pick::Placed),
+        (&["main"], SeenProbes::Forbidden, UNKNOWN),
+        (&["http"], SeenProbes::Missing, Pick::Placed),
+        (&["main"], SeenProbes::Missing, UNKNOWN),
+        (&["grpc"], get(8080), Pick::Skipped(Skip::OpenConnections)),
+    ] {
+        let mut env = with_leader(json!({}));
+        env.add(with_ports(six_pods(), names));
+        assert_eq!(env.wanted(probes.clone()), expected, "{names:?} {probes:?}");
+    }
+}
+
+#[test]
+fn app_protocol_needs_no_probe_unless_it_says_tls() {
+    for (protocol, expected) in [("http", Pick::Placed), ("https", UNKNOWN), ("tcp", UNKNOWN)] {
+        let port = json!({"name": "main", "port": 80, "appProtocol": protocol});
+        let mut env = with_leader(json!({"spec": {"ports": [port]}}));
+        env.add(with_ports(six_pods(), &["main"]));
+        assert_eq!(env.wanted(read(&Value::Null)), expected, "{protocol}");
+    }
+}
+
+#[test]
+fn neither_the_webhook_nor_a_missing_read_changes_a_stored_pick() {
+    let placed = with_ports(hinted(six_pods(), LOCAL), &["main"]).annotated(WEIGHTS, TIME);
+    let mut env = with_leader(json!({}));
+    assert_eq!(hints_of(&env.sync(&placed)), LOCAL);
+    assert_eq!(env.wanted(SeenProbes::Pending), Pick::Placed);
+    assert_eq!(env.wanted(SeenProbes::Missing), Pick::Placed);
+    assert_eq!(env.wanted(read(&Value::Null)), UNKNOWN);
+
+    let tuning = format!("{TIME} spread=0,skip=UnknownProtocol");
+    let mut env = with_leader(json!({}));
+    assert_eq!(
+        hints_of(&env.sync(&skipped_slice().annotated(TUNING, tuning))),
+        BARE
+    );
+    assert_eq!(env.wanted(SeenProbes::Missing), UNKNOWN);
+    assert_eq!(env.wanted(get(8080)), Pick::Placed);
 }

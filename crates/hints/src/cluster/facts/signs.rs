@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use self::proxies::Proxy;
 use self::routes::GRANT;
+use super::protocol::SeenProbes;
 use crate::cluster::metadata::tuning::Tuning;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
@@ -17,6 +18,7 @@ use crate::cluster::records::detours::ALB;
 use crate::cluster::records::service_facts::ServiceFacts;
 use crate::cluster::store::Bypass;
 use crate::cluster::usage::pod_signs::PodSign;
+use crate::cluster::usage::probes::Probes;
 use crate::planner::floor::EVEN;
 use crate::words::printable;
 
@@ -26,6 +28,7 @@ pub struct ServiceSigns {
     pub bypass: Option<Bypass>,
     /// One pod with a sign is enough, except for [`PodSign::NotAmbient`].
     pub pods: Vec<PodSign>,
+    pub probes: SeenProbes,
 }
 
 impl ServiceSigns {
@@ -45,8 +48,15 @@ pub struct ProxiedServices {
     grants: BTreeMap<String, BTreeSet<Grant>>,
     /// Without the grants, a reference from another namespace counts.
     pub knows_grants: bool,
-    /// Those of the Pods in files, which may have no metrics. The key has the namespace.
-    pub pod_signs: HashMap<(NameHash, PodId), Box<[PodSign]>>,
+    /// The Pods in files, which may have no metrics. The key has the namespace.
+    pub pods: HashMap<(NameHash, PodId), PodInFile>,
+}
+
+/// What a Pod shows about its traffic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PodInFile {
+    pub signs: Box<[PodSign]>,
+    pub probes: Probes,
 }
 
 /// A route that names a Service.

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use super::data_plane::{DataPlane, IgnoringNodes, Platform};
 use super::signs::ServiceSigns;
+use crate::cluster::metadata::annotations::{Annotations, TopologyMode};
 use crate::cluster::records::slice::{Manager, SliceRecord};
 use crate::cluster::split;
 use crate::cluster::store::routed::routed_endpoints;
@@ -51,6 +52,10 @@ pub enum Objection {
     /// The data plane refuses the clients of a zone without pods, which no hint names.
     RefusedZone,
     MostlyWindows,
+    /// A pod has stayed full under equal hints, and the leader has stored that.
+    FullPod,
+    /// Nothing shows that it speaks HTTP/1.1.
+    UnknownProtocol,
 }
 
 /// A service mesh whose proxies ignore hints.
@@ -79,6 +84,8 @@ impl Objection {
             Self::OpenConnections => Skip::OpenConnections,
             Self::ResourceClaim => Skip::ResourceClaim,
             Self::Owner(skip) => *skip,
+            Self::FullPod => Skip::FullPod,
+            Self::UnknownProtocol => Skip::UnknownProtocol,
             Self::IgnoredHints(_)
             | Self::UnseenOptIn
             | Self::Resets(_)
@@ -108,7 +115,8 @@ impl Suitability<'_> {
     }
 
     /// All that speaks against hints. Facts about the Service come first, then the guesses that its
-    /// owner can overrule, and then what holds for the whole cluster.
+    /// owner can overrule, and then what holds for the whole cluster. A missing sign comes last,
+    /// because to add one helps only if nothing else is in the way.
     pub fn objections(&self) -> Vec<Objection> {
         let facts = &self.state.facts;
         let mut all = Vec::from_iter(self.mesh().map(Objection::Mesh));
@@ -129,6 +137,9 @@ impl Suitability<'_> {
         }
         if self.has_only_machines() {
             all.push(Objection::Machines);
+        }
+        if self.state.skip() == Some(Skip::FullPod) && !self.asks_for_hints() {
+            all.push(Objection::FullPod);
         }
 
         if !facts.follows_hints {
@@ -160,7 +171,28 @@ impl Suitability<'_> {
         if self.platform.broken_connections.affect(self.state) {
             all.extend(self.platform.remedy_for_resets.map(Objection::Resets));
         }
+        if self.has_unknown_protocol() {
+            all.push(Objection::UnknownProtocol);
+        }
         all
+    }
+
+    fn has_unknown_protocol(&self) -> bool {
+        let namespace = || self.cluster.namespace(split(self.name).0);
+        self.signs.probes.leave_protocol_unknown(self.state)
+            && !self.asks_for_hints()
+            && !self.state.facts.follows_hints
+            && !self.state.stays_open()
+            && !namespace().is_some_and(|it| it.follows_hints)
+    }
+
+    /// Whether a setting of the Service itself shows that its owner has chosen hints.
+    fn asks_for_hints(&self) -> bool {
+        let has_opt_in = |own: &Annotations| {
+            own.heuristic.is_some()
+                || matches!(own.topology_mode, Some((_, TopologyMode::Heuristic(_))))
+        };
+        self.state.facts.has_distribution || self.state.annotations().is_some_and(has_opt_in)
     }
 
     fn mesh(&self) -> Option<Mesh> {

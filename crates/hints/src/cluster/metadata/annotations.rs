@@ -40,7 +40,8 @@ pub const THREADS: &str = "cpu.zonewise.dev/threads";
 pub const TARGET_CPU: &str = "zonewise.dev/target-cpu-utilization";
 /// The least share of its region's pods that serves each zone.
 pub const SPREAD: &str = "zonewise.dev/spread";
-/// `true` if the owner of a Service has overruled the guesses that speak against its hints.
+/// `true` if the owner of a Service has overruled the guesses that speak against its hints. On a
+/// Namespace, it only stands in for a sign of HTTP/1.1.
 pub const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
 /// `true` or `false`: whether the safety net covers a Service with `PreferSameZone`.
 pub const SAFETY_NET: &str = "zonewise.dev/safety-net";

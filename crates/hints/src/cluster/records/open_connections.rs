@@ -30,7 +30,7 @@ const LOG_SHIPPERS: [&str; 7] = [
     "beats", "filebeat", "lumberjack", "forward", "forwarder", "fluent-forward", "fluentforward",
 ];
 
-const HTTP: [&str; 2] = ["http", "https"];
+pub(super) const HTTP: [&str; 2] = ["http", "https"];
 
 const GRPC: [&str; 2] = ["grpc", "grpcs"];
 
@@ -119,10 +119,6 @@ impl Port<'_> {
         has_word(self.name, words) || has_word(self.app_protocol, words)
     }
 
-    pub fn declares_http(&self) -> bool {
-        has_word(self.app_protocol, &HTTP)
-    }
-
     /// The name, or else the number.
     pub fn label(&self) -> String {
         if self.name.is_empty() {
@@ -137,7 +133,7 @@ fn names_kafka(text: &str) -> bool {
     has_word(text, &["kafka"]) && !has_word(text, &NO_BROKER)
 }
 
-fn has_word(text: &str, words: &[&str]) -> bool {
+pub(crate) fn has_word(text: &str, words: &[&str]) -> bool {
     let mut own = text.split(['-', '/']);
     own.any(|own| words.iter().any(|word| word.eq_ignore_ascii_case(own)))
 }

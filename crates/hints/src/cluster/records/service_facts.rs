@@ -1,7 +1,7 @@
 //! The facts about a Service that say whether hints suit it. No plan depends on them.
 
 use super::detours::{DETOURS, Owner};
-use super::open_connections::Port;
+use super::open_connections::{HTTP, Port, has_word};
 use super::service::has_node_port;
 use super::slice::SliceRecord;
 use crate::cluster::metadata::annotations::{
@@ -45,8 +45,16 @@ pub struct ServiceFacts {
     annotations: Vec<(&'static str, Box<str>)>,
     /// The ports whose connections stay open.
     open_ports: Vec<OpenPort>,
-    /// The names of the ports whose `appProtocol` shows HTTP/1.1. The cached slices lack that field.
-    http_ports: Vec<String>,
+    /// The cached slices lack the Service's own numbers, and `appProtocol`.
+    ports: Vec<OwnPort>,
+}
+
+/// A port as the Service has it. An absent text is empty.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct OwnPort {
+    name: Box<str>,
+    number: i64,
+    app_protocol: Box<str>,
 }
 
 /// A port whose connections stay open.
@@ -76,11 +84,10 @@ impl ServiceFacts {
         let class = spec.and_then(|it| it.load_balancer_class.text());
         let owners = wire.metadata().map(|it| it.owner_references.items());
         let distribution = spec.and_then(|it| it.traffic_distribution.text());
-        let follows_hints = wire.metadata().and_then(|it| it.annotation(FOLLOWS_HINTS));
         let mut facts = Self {
             has_owner: owners.is_some_and(|all| !all.iter().all(is_service)),
             detours: wire.metadata().map_or_default(detours),
-            follows_hints: follows_hints.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")),
+            follows_hints: wire.metadata().is_some_and(follows_hints),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
             has_distribution: distribution.is_some_and(|it| !it.is_empty()),
@@ -110,9 +117,35 @@ impl ServiceFacts {
         };
         if port.stays_open() {
             self.open_ports.push(OpenPort::of(&port));
-        } else if port.declares_http() {
-            self.http_ports.push(port.name.to_owned());
         }
+        self.ports.push(OwnPort {
+            name: port.name.into(),
+            number: port.number,
+            app_protocol: port.app_protocol.into(),
+        });
+    }
+
+    fn port(&self, name: &str) -> Option<&OwnPort> {
+        self.ports.iter().find(|it| &*it.name == name)
+    }
+
+    /// Whether the `appProtocol` of the port `name` is plain HTTP. Over TLS, clients may agree on
+    /// HTTP/2.
+    pub(crate) fn states_http(&self, name: &str) -> bool {
+        self.port(name)
+            .is_some_and(|it| has_word(&it.app_protocol, &["http"]))
+    }
+
+    /// The number by which a patch can add `appProtocol: http` to the port `name`. `None` if that
+    /// would replace a value, deny TLS, or meet two ports, which a patch tells apart by number.
+    pub fn number_for_patch(&self, name: &str) -> Option<i64> {
+        let port = self.port(name)?;
+        let has_tls = port.number % 1000 == 443 || has_word(name, &["https", "tls"]);
+        let namesakes = self.ports.iter().filter(|it| it.number == port.number);
+        if !port.app_protocol.is_empty() || has_tls || namesakes.count() > 1 {
+            return None;
+        }
+        Some(port.number)
     }
 
     /// The first port whose connections stay open, unless the owner has overruled that guess.
@@ -138,7 +171,9 @@ impl ServiceFacts {
         let mut all = self.open_ports.clone();
         for (key, number) in slice.ports.iter().zip(slice.port_numbers.iter()) {
             let is_known = self.open_ports.iter().any(|it| *it.name == *key.name);
-            let is_http = self.http_ports.iter().any(|name| **name == *key.name);
+            let is_http = self
+                .port(&key.name)
+                .is_some_and(|it| has_word(&it.app_protocol, &HTTP));
             let port = Port {
                 name: &key.name,
                 protocol: &key.protocol,
@@ -151,6 +186,12 @@ impl ServiceFacts {
         }
         all
     }
+}
+
+/// Whether [`FOLLOWS_HINTS`] is `true`.
+pub(super) fn follows_hints(metadata: &Metadata<Box<str>>) -> bool {
+    let value = metadata.annotation(FOLLOWS_HINTS);
+    value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
 }
 
 fn changeable(metadata: &Metadata<Box<str>>) -> Vec<(&'static str, Box<str>)> {

@@ -14,6 +14,7 @@ use crate::cluster::records::service_facts::ServiceFacts;
 use crate::cluster::records::slice::{AddressType, SliceRecord};
 use crate::cluster::records::slices::Slices;
 use crate::planner::heuristic::Heuristic;
+use crate::planner::reason::Skip;
 
 /// A Service and its slices.
 #[derive(Debug, Default, Clone)]
@@ -128,6 +129,14 @@ impl ServiceState {
         Self {
             assumed_pick: Some(pick),
             ..self.clone()
+        }
+    }
+
+    /// The skip that a report assumes, or else the stored one.
+    pub(crate) fn skip(&self) -> Option<Skip> {
+        match self.assumed_pick {
+            Some(assumed) => assumed.skip(),
+            None => self.stored_weights()?.skip(),
         }
     }
 

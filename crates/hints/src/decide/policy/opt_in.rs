@@ -215,7 +215,7 @@ mod tests {
     fn namespace(mode: TopologyMode) -> NamespaceRecord {
         NamespaceRecord {
             annotations: annotations(Some(mode)),
-            malformed_field: None,
+            ..NamespaceRecord::default()
         }
     }
 

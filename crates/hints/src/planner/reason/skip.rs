@@ -47,8 +47,10 @@ pub enum Skip {
     Machines,
     /// Some of its pods work while others are idle.
     IdlePods,
-    /// It has stayed at its first step, and another Service has taken its place.
-    NoEffect,
+    /// Neither its ports nor the probes of its pods show HTTP/1.1.
+    UnknownProtocol,
+    /// A pod has stayed full under equal hints, beside pods with room.
+    FullPod,
     /// The leader has not given it a place.
     Waiting,
 }
@@ -77,7 +79,8 @@ impl Skip {
             Self::RewriteLimit => "limit on rewrites",
             Self::Machines => "its endpoints are not pods",
             Self::IdlePods => "some pods are idle",
-            Self::NoEffect => "it stayed at its first step",
+            Self::UnknownProtocol => "unknown protocol",
+            Self::FullPod => "a pod stayed full",
             Self::Waiting => "not picked yet",
         }
     }
@@ -139,10 +142,15 @@ impl Skip {
                 "if only an elected pod listens, leave it without hints; if clients keep their \
                  connections, limit the age of those",
             ),
-            Self::NoEffect => (
-                "it stayed at its first step, and other Services waited for its place",
-                "it tries again once a place is free; if clients keep their connections, limit the \
-                 age of those",
+            Self::UnknownProtocol => (
+                "neither its ports nor its pods' probes show HTTP/1.1",
+                "if it speaks HTTP/1.1, set appProtocol: http on its ports, or annotate it or its \
+                 Namespace with recommend.zonewise.dev/follows-hints=true",
+            ),
+            Self::FullPod => (
+                "a pod stayed full under equal hints, beside pods with room",
+                "it tries again once half of its pods have been replaced; if clients keep their \
+                 connections, limit the age of those",
             ),
             Self::Waiting => (
                 "the leader has not picked it",

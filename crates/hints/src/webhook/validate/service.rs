@@ -11,12 +11,14 @@ use crate::cluster::metadata::annotations::{
 };
 use crate::cluster::parse::wire::{Metadata, Service, Wire as _};
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution, is_exposed};
+use crate::cluster::records::service_facts::ServiceFacts;
+use crate::cluster::records::slice::{AddressType, SliceRecord};
 use crate::cluster::store::Cluster;
 use crate::decide::input::callers::{CallerCounts, CallerProblem};
 use crate::decide::pipeline::service::{ServiceDecision, decide_service};
-use crate::decide::policy::{Cover, CoverGap, Policy};
+use crate::decide::policy::{Cover, CoverGap, OptInSource, Policy};
 use crate::decide::{Decision, Snapshot, Verdict};
-use crate::planner::reason::{Reason, ReasonName};
+use crate::planner::reason::{Reason, ReasonName, Skip};
 use crate::settings::Settings;
 use crate::webhook::review::Request;
 
@@ -64,6 +66,9 @@ pub(super) fn faults(
     let policy = Policy::of(&snapshot, &name, settings);
     let cover = policy.cover;
     faults.extend(without_safety_net(&snapshot, cover));
+    if opts_in {
+        faults.extend(open_connections(&snapshot, &object, &name, settings));
+    }
     let all = decide_service(&snapshot, &name, settings);
     if let Some(first) = all.first() {
         faults.extend(unused_parameters(&first.decision, cover, object.metadata()));
@@ -128,6 +133,28 @@ fn unused_spread(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
         "a spread below 100% has no effect with the heuristic {heuristic}; set {key} to {value}"
     );
     Some(Fault::warning("UnusedSpread", sentence))
+}
+
+/// Warns if a Service's own opt-in gives hints to connections that probably stay open.
+fn open_connections(
+    snapshot: &Snapshot<'_>,
+    service: &Service<Box<str>>,
+    name: &str,
+    settings: &Settings,
+) -> Option<Fault> {
+    let policy = Policy::of(snapshot, name, settings);
+    let source = policy.params().filter(|it| !it.stands_in)?.source;
+    if matches!(source, OptInSource::Namespace | OptInSource::DefaultMode) {
+        return None;
+    }
+    let facts = ServiceFacts::read(service);
+    // A new Service has no slices, which would show the numbers of its pods' ports.
+    let port = facts
+        .open_port(&SliceRecord::empty(AddressType::Ipv4))
+        .or_else(|| snapshot.slices().find_map(|it| facts.open_port(it)))?;
+    let sentence =
+        format!("port {port} suggests open connections, which hints can't move; limit their age");
+    Some(Fault::warning(Skip::OpenConnections.as_str(), sentence))
 }
 
 /// Warns if the safety net can't protect a Service that it covers, or does not cover one that asks

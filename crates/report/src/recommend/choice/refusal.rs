@@ -2,7 +2,7 @@
 
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
-use zonewise_hints::planner::reason::Skip;
+use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::words::{sentence, share};
 
 use super::{IGNORED, Subject};
@@ -34,9 +34,10 @@ impl Subject<'_> {
 
     /// Each action makes pods stop serving a zone: at once, in steps, or when a borrowing ends.
     pub(super) fn resets(&self) -> Option<ActionVerdict> {
-        let Some(Objection::Resets(remedy)) = self.objections.last() else {
-            return None;
-        };
+        let remedy = self.objections.iter().find_map(|it| match it {
+            Objection::Resets(remedy) => Some(remedy),
+            _ => None,
+        })?;
         let message = format!(
             "The data plane resets a zone's open TCP connections to a pod that stops serving that \
              zone, so new hints would break requests. To end the resets, {remedy}."
@@ -76,6 +77,15 @@ impl Subject<'_> {
                 "Some of its pods work while others are idle. If only an elected pod listens, \
                  hints would cut zones off from it. If clients keep their connections, first limit \
                  their age, as in docs/connections.md.",
+            )),
+            Objection::FullPod => Some(ActionVerdict::none(
+                Skip::FullPod.brief(),
+                Reason::Skipped(Skip::FullPod).message(),
+            )),
+            Objection::UnknownProtocol => Some(ActionVerdict::none(
+                Skip::UnknownProtocol.brief(),
+                "Neither its ports nor its pods' probes show HTTP/1.1. Its connections may stay \
+                 open, and hints can't move those away from a full pod.",
             )),
             Objection::RefusedZone => Some(ActionVerdict::none(
                 "a zone has no pod",

@@ -52,10 +52,16 @@ impl Subject<'_> {
         let load = self.measure().ok()?;
         let in_one_zone = self.in_one_zone(&load);
         let mut message = format!("{in_one_zone} So it has headroom wherever its clients are.");
-        if self.state.stays_open() {
+        let is_unknown = self.objections.contains(&Objection::UnknownProtocol);
+        if is_unknown || self.state.stays_open() {
+            let connections = if is_unknown {
+                "Its protocol is unknown, so its connections may stay open"
+            } else {
+                "Its gRPC connections stay open"
+            };
             message = format!(
-                "Its gRPC connections stay open, but even all of them would take one pod only to \
-                 {}. So it has headroom wherever its clients are.",
+                "{connections}, but even all of them would take one pod only to {}. So it has \
+                 headroom wherever its clients are.",
                 share(Some(self.in_one_pod(&load)))
             );
         }

@@ -17,6 +17,7 @@ use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::status_api::summary::PickingSummary;
 use zonewise_hints::cluster::by_namespace;
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
+use zonewise_hints::cluster::facts::protocol::SeenProbes;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::picks::{SeenPods, Sightings};
@@ -180,7 +181,10 @@ impl Picker {
             Ok(mut all) => all.remove(namespace).unwrap_or_default(),
             Err(error) if error.cause == Cause::Forbidden || error == not_installed() => {
                 for name in services {
-                    seen.entry(name.clone()).or_default();
+                    seen.entry(name.clone()).or_insert_with(|| SeenPods {
+                        probes: SeenProbes::Missing,
+                        ..SeenPods::default()
+                    });
                 }
                 return Ok((error.cause == Cause::Forbidden).then_some("pods.metrics.k8s.io"));
             }
@@ -215,7 +219,11 @@ impl Picker {
 
         for (name, state) in states {
             if shows_pods(&state, &samples, may_read_pods) {
-                seen.insert(name, SeenPods::of(&state, &samples));
+                let mut pods = SeenPods::of(&state, &samples);
+                if !may_read_pods && pods.probes == SeenProbes::Missing {
+                    pods.probes = SeenProbes::Forbidden;
+                }
+                seen.insert(name, pods);
             }
         }
         for (name, state) in others {
