@@ -3,6 +3,7 @@ package nodes
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,13 @@ apiVersion: v1
 kind: Service
 metadata: {name: orders}
 spec: {selector: {app: others}, ports: [{name: grpc, port: 80, targetPort: 8080}]}
+`
+
+const signlessService = `---
+apiVersion: v1
+kind: Service
+metadata: {name: vague}
+spec: {selector: {app: others}, ports: [{port: 80, targetPort: 8080}]}
 `
 
 // With a request of 1 ms, the pods of the zone that sends most are beyond 80 % of this capacity.
@@ -52,7 +60,7 @@ func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 	terminal := newTerminal(t)
 	annotateByTheReport(t, terminal)
 	eventually(t, func() error { return hasStartingSpread(t, "web") })
-	create(t, serviceManifest("later", "others", ""))
+	create(t, serviceManifest("later", "others", "")+serviceManifest("vague", "others", ""))
 	eventually(t, func() error { return hasStartingSpread(t, "later") })
 	check(t, kube.Eventually(narrowingTime, func() error { return hasHints(t, "web", inZone) }))
 	expectShopAnswers(t, "the start", proxyDelay)
@@ -67,9 +75,27 @@ func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 
 	create(t, ingressManifest("later"))
 	awaitUnhinted(t, "later")
-	if tuning := storedTuning(t, "later"); !strings.Contains(tuning, "skip=RouteBackend") {
-		t.Fatalf("later has the tuning %q", tuning)
+	check(t, isSkipped(t, "later", "RouteBackend"))
+
+	// The latest release knows no such skip, and needs no sign of HTTP/1.1.
+	check(t, hasStartingSpread(t, "vague"))
+	create(t, signlessService)
+	eventually(t, func() error { return isSkipped(t, "vague", "UnknownProtocol") })
+	awaitUnhinted(t, "vague")
+	run(t, "helm", "-n", "zonewise", "upgrade", "zonewise", os.Getenv("NODES_RELEASED_CHART"), "--reset-then-reuse-values", "--set", releasedImage())
+	awaitReplicas(t)
+	eventually(t, func() error { return hasStartingSpread(t, "vague") })
+	awaitUnhinted(t, "orders", "blog", "later")
+	check(t, hasHints(t, "web", inZone))
+	check(t, borrows(t))
+	expectShopAnswers(t, "the latest release", startWindow)
+}
+
+func isSkipped(t *testing.T, service, reason string) error {
+	if tuning := storedTuning(t, service); !strings.Contains(tuning, "skip="+reason) {
+		return fmt.Errorf("%s has the tuning %q", service, tuning)
 	}
+	return nil
 }
 
 func borrows(t *testing.T) error {
