@@ -183,7 +183,8 @@ fn with_pods(objects: &[Value]) -> Vec<Value> {
     let mut all = objects.to_vec();
     for name in names.collect::<BTreeSet<_>>() {
         let metadata = json!({"name": name, "namespace": "shop"});
-        let container = json!({"name": "app", "resources": {"limits": {"cpu": "1"}}});
+        let mut container = json!({"name": "app", "resources": {"limits": {"cpu": "1"}}});
+        container["readinessProbe"] = json!({"httpGet": {"port": 8080}});
         all.push(json!({"kind": "Pod", "metadata": metadata, "spec": {"containers": [container]}}));
         all.push(json!({
             "kind": "PodMetrics", "metadata": metadata,

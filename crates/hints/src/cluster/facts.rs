@@ -6,4 +6,5 @@ pub mod opt_in_change;
 pub mod protocol;
 pub mod rewrite_limit;
 pub mod signs;
+mod spares;
 pub mod suitability;

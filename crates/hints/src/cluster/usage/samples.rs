@@ -11,8 +11,6 @@ use super::pod_signs::PodSign;
 use super::utilization::Basis;
 use crate::cluster::parse::name_hash::NameHash;
 use crate::cluster::parse::pod_id::PodId;
-use crate::cluster::store::ServiceState;
-use crate::cluster::store::routed::{main_ports, routed_endpoints};
 use crate::planner::counts::ratio;
 
 /// The load of one pod during an interval.
@@ -190,22 +188,6 @@ impl Samples {
         });
         samples.sort_by(|one, other| other.load.total_cmp(&one.load));
         samples
-    }
-
-    /// Whether each Ready pod of the Service has a probe on a target port, and so listens. Pods that
-    /// have not been read don't count, but one must have been.
-    pub fn pods_listen(&self, state: &ServiceState) -> bool {
-        let ports = main_ports(state);
-        let listens = |pod: &PodResources| ports.iter().any(|(_, port)| pod.probes.reach(*port));
-        let ready = routed_endpoints(state).filter(|it| it.is_ready());
-        let known = ready.filter_map(|it| Some((it, self.resources(self.of(it.pod?)?)?)));
-        let mut known = known.peekable();
-        known.peek().is_some() && known.all(|(it, pod)| !it.fails_probes() && listens(pod))
-    }
-
-    /// Whether an idle pod of the Service may be a spare replica that does not listen.
-    pub fn may_have_spares(&self, state: &ServiceState) -> bool {
-        !state.facts.follows_hints && !self.pods_listen(state)
     }
 
     /// Whether one of these `pods` is idle and another works, as a whole or in one container.
