@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use zonewise_hints::cluster::metadata::annotations::WEIGHTS_FROM;
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
@@ -52,8 +52,8 @@ async fn a_start_says_what_it_waits_for_and_its_end_has_one_event() {
     report(&api, EVEN, "one");
     let is_first_step = || tuning(&api).is_some_and(|it| it.contains("hints=test"));
     until("the first step", is_first_step, true).await;
-    let is_starting = || tuning(&api).is_some_and(|it| it.contains("cause=start"));
-    until("the end of the start", is_starting, false).await;
+    // The load stays even under every step, as it does if the clients keep their connections.
+    shows(&serve, web, "/timeline/spread", Value::Null).await;
     at_least("an Event", 1, || events(&api, "StartEnded").len()).await;
     more_lists(&api, 3).await;
     assert_eq!(events(&api, "StartEnded").len(), 1);

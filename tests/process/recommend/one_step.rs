@@ -27,9 +27,9 @@ fn with_four_cores(workload: &Workload) -> Folder {
 fn overlap_is_one_annotation_and_gains_only_if_a_step_is_safe() {
     for (pods, millicores, end) in [
         (TWO_EACH, 450, "100"),
-        // Five of six pods would be at 88 % and at 89 %, and the first step needs a reserve.
-        (TWO_EACH, 730, "100"),
-        (TWO_EACH, 740, "33"),
+        // The first step would take five of six pods to 89 % and to 91 %.
+        (TWO_EACH, 740, "100"),
+        (TWO_EACH, 760, "33"),
         // Only two steps are safe here. In the sweep's model, the loop ends at 33 to 39 %.
         ([2, 2, 4], 770, "40"),
         (TWO_EACH, 1000, "33"),

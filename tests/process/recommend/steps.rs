@@ -22,6 +22,10 @@ fn stored_with(web: Workload, weights: &str, tuning: &str, minutes: u32) -> Work
         WEIGHTS: format!("{time} {weights}"),
         TUNING: format!("{time} {tuning}"),
     });
+    with_decided_hints(web)
+}
+
+fn with_decided_hints(mut web: Workload) -> Workload {
     let decided = cluster(&[], std::slice::from_ref(&web)).run("explain -o slices -f a");
     web.take_hints(&serde_saphyr::from_multiple(stdout(&decided)).unwrap());
     web
@@ -122,15 +126,20 @@ fn each_report_names_an_uncounted_gain_once() {
 #[test]
 fn a_gain_is_no_saving_if_the_share_of_a_zone_without_pods_is_unknown() {
     let web = || Workload::new("shop/web", [2, 2, 0], 100);
-    let saved = |web: Workload, tuning| {
-        let report = recommend(&cluster(&[], &[stored(web, tuning, 20)]), "");
+    let saved = |web: Workload| {
+        let report = recommend(&cluster(&[], &[web]), "");
         ["now", "uncounted"].map(|it| report["savings"]["total"][it]["inZone"].as_f64().unwrap())
     };
-    assert_eq!(saved(web(), "spread=0"), [0.0; 2]);
-    assert_eq!(saved(web(), "spread=0,unanswered=20"), [0.0; 2]);
+    for tuning in ["spread=0", "spread=0,unanswered=20"] {
+        let web = stored(web(), tuning, 20);
+        assert_ne!(steps(&advice_for(web.clone())["inZone"])[0], "33");
+        assert_eq!(saved(web), [0.0; 2], "{tuning}");
+    }
 
-    let stated = web().annotated("zonewise.dev/zone-weights", "zone-a=1,zone-b=1,zone-c=1");
-    let [now, _] = saved(stated, "spread=0");
+    let stated = web()
+        .annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap")
+        .annotated("zonewise.dev/zone-weights", "zone-a=1,zone-b=1,zone-c=1");
+    let [now, _] = saved(with_decided_hints(stated));
     assert!((now - 1.0 / 3.0).abs() < 1e-6, "{now}");
 }
 
