@@ -85,6 +85,14 @@ impl Credit {
     }
 }
 
+/// The part of a `gain` of the `row` that is a saving, in any unit. A loss always counts.
+pub(super) fn saving(row: &ServiceRow, gain: f64) -> f64 {
+    if row.has_unknown_share {
+        return gain.min(0.0);
+    }
+    gain
+}
+
 /// Whether the stored hints are zonewise's, and the traffic follows them.
 fn is_by_zonewise(row: &ServiceRow) -> bool {
     let is_own = matches!(row.category, Category::Hinted | Category::Stripped);
@@ -96,7 +104,7 @@ fn uncounted(row: &ServiceRow) -> Option<f64> {
     if !is_by_zonewise(row) {
         return None;
     }
-    Some(row.saving_of(row.uncounted_in_zone?))
+    Some(saving(row, row.uncounted_in_zone?))
 }
 
 /// The gain that counts by `records/counting.rs`, or the loss.
@@ -110,5 +118,5 @@ fn gain(row: &ServiceRow, kubernetes_in_zone: Option<f64>) -> Option<f64> {
     if gain.abs() < 1e-9 {
         return None;
     }
-    Some(row.saving_of(gain))
+    Some(saving(row, gain))
 }

@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use serde::{Deserialize, Serialize};
 use zonewise_hints::planner::counts::ratio;
 
+use super::credit::saving;
 use super::{Credit, complement};
 use crate::input::traffic::{Stages, TrafficReport};
 use crate::records::row::ServiceRow;
@@ -94,7 +95,7 @@ impl TrafficTotals {
         let counted_cost = |row: &ServiceRow| {
             let mut cost = cost_of_row(row)?;
             let without_hints = cost.without_hints?;
-            cost.now = Some(without_hints - row.saving_of(without_hints - cost.now?));
+            cost.now = Some(without_hints - saving(row, without_hints - cost.now?));
             Some(cost)
         };
         let counted = priced

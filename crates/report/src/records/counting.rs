@@ -8,7 +8,6 @@
 
 use zonewise_hints::planner::counts::ROUNDING;
 
-use super::row::ServiceRow;
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::{QualityReport, ServiceFigures};
 
@@ -34,16 +33,6 @@ impl<'a> Counting<'a> {
 
         let uncounted = (planned - counted).min(f64::from(snapshot.unanswered()) / 100.0);
         Some(uncounted).filter(|it| *it > ROUNDING)
-    }
-}
-
-impl ServiceRow {
-    /// The part of a `gain` that is a saving, in any unit. A loss always counts.
-    pub(crate) fn saving_of(&self, gain: f64) -> f64 {
-        if self.has_unknown_share {
-            return gain.min(0.0);
-        }
-        gain
     }
 }
 
