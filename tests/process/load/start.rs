@@ -52,7 +52,13 @@ async fn a_start_says_what_it_waits_for_and_its_end_has_one_event() {
     report(&api, EVEN, "one");
     let is_first_step = || tuning(&api).is_some_and(|it| it.contains("hints=test"));
     until("the first step", is_first_step, true).await;
-    // The load stays even under every step, as it does if the clients keep their connections.
+    // No webhook runs here, so the test sets the step's hints. The load stays even under them, as
+    // it does if the clients keep their connections.
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    for (number, zone) in ZONES.into_iter().enumerate() {
+        slice["endpoints"][number]["hints"] = hints([zone]);
+    }
+    api.objects.put(Resource::EndpointSlices, slice);
     shows(&serve, web, "/timeline/spread", Value::Null).await;
     at_least("an Event", 1, || events(&api, "StartEnded").len()).await;
     more_lists(&api, 3).await;

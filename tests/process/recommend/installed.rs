@@ -196,7 +196,7 @@ async fn the_safe_start_is_assumed_only_before_the_installation() {
         assert_eq!(outcomes(&report), expected, "{report}");
         let caveats = report["caveats"].to_string();
         assert_eq!(
-            caveats.contains("0.3.0 or newer"),
+            caveats.contains("0.4.0 or newer"),
             names_version,
             "{report}"
         );
@@ -208,11 +208,11 @@ async fn each_heading_names_the_version_that_an_assumed_safe_start_needs() {
     for format in ["kubectl", "kustomize", "values"] {
         let server = || serving(&[loaded("shop/web")]);
         let missing = ask(server().with_list(DEPLOYMENTS, &[]), format).await;
-        assert!(missing.contains("0.3.0 or newer"), "{missing}");
+        assert!(missing.contains("0.4.0 or newer"), "{missing}");
         let installed = installed_with(server(), &["--weights-from=load"], 1);
         let installed = ask(installed, format).await;
         assert!(installed.contains("zonewise.dev/Overlap"), "{installed}");
-        assert!(!installed.contains("0.3.0 or newer"), "{installed}");
+        assert!(!installed.contains("0.4.0 or newer"), "{installed}");
     }
 }
 

@@ -145,7 +145,7 @@ fn a_service_without_a_safe_start_gets_no_overlap_and_is_told_why() {
             assert!(message(advice).contains(key), "{advice}");
             assert_eq!(steps(&advice["inZone"]), ["33"; 3]);
             assert!(
-                !report["caveats"].to_string().contains("0.3.0 or newer"),
+                !report["caveats"].to_string().contains("0.4.0 or newer"),
                 "{report}"
             );
         }

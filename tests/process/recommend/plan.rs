@@ -169,7 +169,7 @@ fn a_named_service_has_the_action_of_the_whole_plan() {
 }
 
 #[test]
-fn a_service_with_auto_stands_in_the_way_only_if_its_spare_cpu_can_not_keep_its_hints() {
+fn a_service_with_auto_stands_in_the_way_only_if_the_raised_threshold_can_not_keep_its_hints() {
     let reason = json!([{"namespace": "shop", "reason": "LessInZone", "service": "shop/auto"}]);
     for (in_one_zone, in_others, expected) in [(400, 50, reason), (78, 50, json!([]))] {
         let mut auto = quiet("shop/auto").annotated(TOPOLOGY_MODE, "Auto");

@@ -25,10 +25,10 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
     }
     if of_node_flags().is_some() {
         return Some(
-            "These changes need zonewise 0.3.0 or newer, with the chart's other defaults.",
+            "These changes need zonewise 0.4.0 or newer, with the chart's other defaults.",
         );
     }
-    Some("These changes need zonewise 0.3.0 or newer, with the chart's defaults.")
+    Some("These changes need zonewise 0.4.0 or newer, with the chart's defaults.")
 }
 
 /// The actions are safe only if zonewise counts the same nodes as this run.
@@ -247,7 +247,7 @@ fn of_threshold(recommendation: &Recommendation) -> Vec<String> {
             added = format!("{added} ({saving} a month)");
         }
         let threshold = words::share(Some(gain.threshold));
-        Some(format!("{threshold} gains {} {added}", service.key()))
+        Some(format!("{threshold} on {} adds {added}", service.key()))
     });
     let gains: Vec<String> = gains.collect();
     if !gains.is_empty() {
