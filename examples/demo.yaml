@@ -88,7 +88,10 @@ kind: Service
 metadata:
   name: cart
   namespace: shop
-  annotations: {service.kubernetes.io/topology-mode: zonewise.dev/Overlap, zonewise.dev/weights-from: load}
+  annotations:
+    service.kubernetes.io/topology-mode: zonewise.dev/Overlap
+    zonewise.dev/weights-from: load
+    zonewise.dev/overload-threshold: 20%
 spec: {clusterIP: 10.96.0.13, ports: [{name: http, port: 80, appProtocol: http}]}
 ---
 apiVersion: discovery.k8s.io/v1

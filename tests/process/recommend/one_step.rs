@@ -262,7 +262,11 @@ fn the_threads_of_one_container_prove_none_in_another() {
     for object in &mut objects {
         if object["kind"] == "Pod" {
             object["spec"]["containers"] = json!([
-                {"name": "app", "resources": {"limits": {"cpu": "4"}}},
+                {
+                    "name": "app",
+                    "resources": {"limits": {"cpu": "4"}},
+                    "readinessProbe": {"httpGet": {"port": 8080}},
+                },
                 {"name": "proxy", "resources": {"limits": {"cpu": "8"}}},
             ]);
         } else if object["kind"] == "PodMetrics" {
