@@ -91,7 +91,12 @@ test("without Prometheus, the overview has shares, and says how to get the past"
 test("a gain that does not count yet is a second figure", async (t) => {
   const objects = cluster().filter((it) => it.metadata.namespace !== "calls");
   const time = "2026-01-01T00:00:00Z";
-  objects.find((it) => it.kind === "EndpointSlice").metadata.annotations = { "zonewise.dev/weights": time, "zonewise.dev/tuning": `${time} spread=0,unanswered=40` };
+  const annotate = (kind, annotations) => Object.assign((objects.find((it) => it.kind === kind).metadata.annotations ??= {}), annotations);
+  annotate("Service", { "zonewise.dev/weights-from": "load" });
+  annotate("EndpointSlice", {
+    "zonewise.dev/weights": `${time} zone-a=33.33,zone-b=33.33,zone-c=33.33`,
+    "zonewise.dev/tuning": `${time} spread=0,unanswered=40`,
+  });
   const replica = await serve(t, objects);
   await open(replica);
   await showsRows(["shop 27% 40%"]);
