@@ -227,3 +227,25 @@ pub async fn the_script_and_its_undo_work() {
     undo(&script);
     assert_eq!(settings(&services()), ["api=", "local=", "web="]);
 }
+
+pub async fn the_line_that_states_a_protocol_changes_only_that() {
+    let plane = Plane::shared().await;
+    let run = |script: &str| run_script(&plane, script).unwrap();
+    let mut ports = json!([
+        {"name": "metrics", "port": 9090, "protocol": "TCP", "targetPort": 9090},
+        {"name": "http", "port": 80, "protocol": "TCP", "targetPort": 8080},
+    ]);
+    let web = loaded("stated/web").without_probe();
+    let web = web.merged(&json!({"spec": {"ports": ports}}));
+    let service = web.service.clone().without("/spec/clusterIP");
+    run("kubectl create namespace stated");
+    run(&format!("echo '{service}' | kubectl apply -f -"));
+
+    let report: Value = serde_json::from_str(&zonewise(&[web], "recommend -o json")).unwrap();
+    let command = &report["services"][0]["protocolGain"]["command"];
+    run(command.as_str().unwrap());
+    let stored = run("kubectl -n stated get service web -o json");
+    let stored: Value = serde_json::from_str(&stored).unwrap();
+    ports[1]["appProtocol"] = "http".into();
+    assert_eq!(stored["spec"]["ports"], ports);
+}
