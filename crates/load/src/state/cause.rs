@@ -125,7 +125,7 @@ impl fmt::Display for ChangeCause {
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
             Self::Measured => "the traffic was measured against the pods' CPU",
-            Self::Answer => "half of the pods were replaced, so reports count the gain of the hints",
+            Self::Answer => "half of the pods have been replaced since the hints narrowed",
             Self::Start => "the load of the starting Service was measured",
             Self::NoTraffic => "the pods are idle, so nothing shows where the clients are",
             Self::Untested => "the zone-weights were removed, so the load must first show where the clients are",
