@@ -27,7 +27,7 @@ package: need-rust $(HELM) ## Write the crates and the chart archive to target/p
 	@ls $(TARGET)/package/*.{crate,tgz}
 
 .PHONY: record-release
-record-release: need-rust $(CONTROLPLANE) $(HELM) ## Record this version's interface and stored data in tests/released (RELEASE=0.3.0)
+record-release: need-rust $(CONTROLPLANE) $(HELM) ## Record this version's interface and stored data in tests/released (RELEASE=0.4.0)
 	@$(CLUSTER_ENV) tests/released/record '$(RELEASE)'
 
 .PHONY: test-image

@@ -2,8 +2,8 @@ apiVersion: v2
 name: zonewise
 description: Admission webhook that keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods
 type: application
-version: 0.3.0
-appVersion: 0.3.0
+version: 0.4.0
+appVersion: 0.4.0
 # matchConditions of admission webhooks are stable from 1.30 on.
 kubeVersion: ">=1.30.0-0"
 keywords:
