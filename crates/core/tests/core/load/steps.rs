@@ -204,14 +204,18 @@ fn a_zone_whose_working_pods_fall_idle_is_held_although_they_listen() {
 
 #[test]
 fn a_first_step_that_has_not_reached_the_hints_is_stored_once() {
-    let mut world = pooled(SIX, &[0.3; 3]);
-    for pod in &mut world.pods {
-        pod.hints = vec!['a', 'b', 'c'];
-    }
-    world.write_endpoints();
-    for minute in 1..=10 {
-        let now = world.now + minute * super::MINUTE;
-        let observation = world.observe_without_write(&super::samples(&[300.0; 6], now), now);
-        assert_eq!(observation.writes, [], "{minute}");
+    // Above half of the limit, noise moves the need.
+    for (millicores, noise) in [(300.0, 0.0), (600.0, 15.0)] {
+        let mut world = pooled(SIX, &[millicores / 1000.0; 3]);
+        for pod in &mut world.pods {
+            pod.hints = vec!['a', 'b', 'c'];
+        }
+        world.write_endpoints();
+        for minute in 1..=10 {
+            let now = world.now + minute * super::MINUTE;
+            let samples = super::samples(&[millicores + noise * f64::from(minute % 3); 6], now);
+            let observation = world.observe_without_write(&samples, now);
+            assert_eq!(observation.writes, [], "{millicores}m, minute {minute}");
+        }
     }
 }

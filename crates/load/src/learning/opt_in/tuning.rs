@@ -93,11 +93,12 @@ impl Steps<'_> {
                 // A fixed spread that leaves no room for the first step bounds the load as well.
                 Err(SpreadWait::NoGain) if service.fixed_spread() > 0 => {}
                 // It is stored already, and has yet to reach the hints.
-                Ok(step) if step.stored.tuning() == tuning => return Err(SpreadWait::Samples(1)),
+                Ok(step) if self.is_stored(&step) => return Err(SpreadWait::Samples(1)),
                 step => return step,
             }
         }
-        // With few pods, the first step can't tell all zones apart. The best plan of its spread may.
+        // With few pods, the first step can't tell all zones apart. The best plan of its spread
+        // may.
         if service.is_at_first_step
             && has_twin_zones(&service.snapshot)
             && let Some(update) = self.to_end_of_first_step()
@@ -125,6 +126,21 @@ impl Steps<'_> {
 
     fn comparison(&self) -> Comparison<'_> {
         self.room.compare(self.reading.service, self.demand)
+    }
+
+    /// Whether the stored value plans the same hints as this first `step`.
+    fn is_stored(&self, step: &WeightsUpdate) -> bool {
+        let service = self.reading.service;
+        let Some(stored) = service
+            .stored
+            .clone()
+            .filter(|it| it.tuning().is_first_step)
+        else {
+            return false;
+        };
+        let comparison = self.comparison();
+        let planned = comparison.predict(step.stored.clone());
+        comparison.predict(stored).hints().eq(planned.hints())
     }
 
     /// The first step from equal hints.
