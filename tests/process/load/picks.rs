@@ -334,6 +334,34 @@ async fn the_name_of_the_port_suffices_for_a_leader_that_may_not_read_pods() {
 }
 
 #[tokio::test]
+async fn a_refused_read_of_new_pods_takes_no_place_that_a_probe_gave() {
+    let api = cluster();
+    add_plain(&api, "shop/web");
+    let mut service = api.objects.get(Resource::Services, "shop/web");
+    service["spec"]["ports"] = json!([{"port": 80, "targetPort": 8080}]);
+    api.objects.put(Resource::Services, service);
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    slice["ports"] = json!([{"name": "", "port": 8080, "protocol": "TCP"}]);
+    api.objects.put(Resource::EndpointSlices, slice);
+    let probe = json!({"httpGet": {"port": 8080}});
+    let pod = json!({"spec": {"containers": [{"name": "app", "readinessProbe": probe}]}});
+    api.calls().pod = Some(Fault::Answer(200, pod.to_string()));
+    api.set_metrics(usage);
+    let _serve = start(&api, &FLAGS).await;
+    until("a place", || has_place(&api, "shop/web"), true).await;
+
+    api.calls().pod = Some(Fault::status(403, "Forbidden"));
+    let mut slice = api.objects.get(Resource::EndpointSlices, "shop/web");
+    for endpoint in slice["endpoints"].as_array_mut().unwrap() {
+        let uid = format!("new-{}", endpoint["targetRef"]["name"]);
+        endpoint["targetRef"]["uid"] = json!(uid);
+    }
+    api.objects.put(Resource::EndpointSlices, slice);
+    rises_by("picks", 15, || api.calls().ingress_lists).await;
+    assert!(has_place(&api, "shop/web"));
+}
+
+#[tokio::test]
 async fn a_pod_that_stays_full_under_equal_hints_ends_overlap_until_the_pods_are_replaced() {
     let api = cluster();
     add_plain(&api, "shop/web");

@@ -221,7 +221,11 @@ impl Picker {
             if shows_pods(&state, &samples, may_read_pods) {
                 let mut pods = SeenPods::of(&state, &samples);
                 if !may_read_pods && pods.probes == SeenProbes::Missing {
-                    pods.probes = SeenProbes::Forbidden;
+                    // A refusal takes back nothing that an earlier read has shown.
+                    pods.probes = match seen.get(&name).map(|it| &it.probes) {
+                        Some(read @ SeenProbes::Read(_)) => read.clone(),
+                        _ => SeenProbes::Forbidden,
+                    };
                 }
                 seen.insert(name, pods);
             }
