@@ -44,7 +44,9 @@ use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 use zonewise_hints::cluster::metadata::annotations::FOLLOWS_HINTS;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
+use zonewise_hints::decide::Verdict;
 use zonewise_hints::picks::Sizes;
+use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::words::Keyword;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
@@ -136,6 +138,9 @@ pub struct ServiceAction {
     /// Whether its forecast lets the load loop raise the default threshold.
     #[serde(skip)]
     pub raises_threshold: bool,
+    /// Whether it has opted in, although a port suggests open connections.
+    #[serde(skip)]
+    pub hints_open_connections: bool,
     /// What could lead to a gain although no action does, in a few words.
     #[serde(skip)]
     pub remedy: Option<&'static str>,
@@ -356,6 +361,9 @@ impl Choice {
             threads_gain: self.threads_gain,
             threshold_gain: self.threshold_gain,
             raises_threshold: self.verdict.raises_threshold,
+            hints_open_connections: self.row.decision == Verdict::Hints
+                && self.row.safety_net.is_none()
+                && self.row.caveat(Skip::OpenConnections.as_str()).is_some(),
             action: self.verdict.action,
             reason: self.verdict.reason,
             message,

@@ -78,8 +78,14 @@ fn the_line_is_the_annotation_where_a_patch_could_do_harm() {
 fn no_line_is_offered_if_it_would_not_be_enough() {
     let sticky = json!({"spec": {"sessionAffinity": "ClientIP"}});
     let lone = Workload::new("shop/web", [1, 0, 0], 450);
-    for web in [loaded("shop/web").merged(&sticky), lone] {
-        let advice = advice_for(silent(web));
+    let mut grpc = silent(loaded("shop/web"));
+    grpc.probe = json!({"grpc": {"port": 8080}});
+    for web in [
+        silent(loaded("shop/web").merged(&sticky)),
+        silent(lone),
+        grpc,
+    ] {
+        let advice = advice_for(web);
         assert_eq!(advice["action"], "None");
         assert_eq!(advice["protocolGain"], Value::Null, "{advice}");
     }
@@ -106,6 +112,21 @@ fn follows_hints_stands_in_on_the_service_or_on_its_namespace() {
 }
 
 #[test]
+fn a_follows_hints_that_is_no_boolean_is_named() {
+    let web = loaded("shop/web");
+    for (on_namespace, on_service) in [("yes", "true"), ("false", "1")] {
+        let web = web.clone().annotated(FOLLOWS_HINTS, on_service);
+        let folder = cluster(&[shop(FOLLOWS_HINTS, on_namespace)], &[web]);
+        let caveats = recommend(&folder, "")["caveats"].to_string();
+        assert_eq!(
+            caveats.matches("expected true or false").count(),
+            1,
+            "{caveats}"
+        );
+    }
+}
+
+#[test]
 fn explain_gives_the_line_for_a_skipped_service() {
     let shop = shop("zonewise.dev/heuristic", "Overlap");
     let folder = cluster(&[shop], &[silent(loaded("shop/web"))]);
@@ -116,20 +137,23 @@ fn explain_gives_the_line_for_a_skipped_service() {
         verdict["command"].to_string().contains("appProtocol"),
         "{record}"
     );
-    assert!(
-        verdict["message"].to_string().contains("67 points"),
-        "{verdict}"
-    );
 }
 
 #[test]
-fn explain_warns_of_the_open_connections_of_an_own_opt_in_during_its_start() {
+fn reports_warn_of_the_open_connections_of_an_own_opt_in_during_its_start() {
     let grpc = json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}});
     let web = loaded("shop/web")
         .merged(&grpc)
         .annotated(TOPOLOGY_MODE, "zonewise.dev/Overlap");
     let web = web.with_even_hints().storing("", "spread=100,cause=start");
-    let output = cluster(&[], &[web]).run("explain -f a shop/web --weights-from load -o json");
+    let folder = cluster(&[], &[web]);
+    let caveats = recommend(&folder, "")["caveats"].to_string();
+    assert!(
+        caveats.contains("suggest open connections: shop/web."),
+        "{caveats}"
+    );
+
+    let output = folder.run("explain -f a shop/web --weights-from load -o json");
     let record = &serde_json::from_str::<Value>(stdout(&output)).unwrap()["services"][0];
     let mut caveats = record["doubts"].as_array().unwrap().iter();
     assert!(

@@ -83,14 +83,12 @@ impl Diagnosis {
             None => Self::new(Condition::Healthy, healthy(run, row, advice)),
         };
         if run.overall.reason == Some(Reason::Skipped(Skip::UnknownProtocol))
-            && let Some(gain) = overlap_gain(run.cluster, run.service, run.settings)
-            && gain >= MIN_CHANGE
+            && overlap_gain(run.cluster, run.service, run.settings) >= Some(MIN_CHANGE)
             && let Some(command) = run.survey.protocol_command(run.service)
         {
             verdict.message = format!(
-                "{} If it speaks only HTTP/1.1, this command gains up to {:.0} points in zone:",
-                verdict.message,
-                100.0 * gain
+                "{} recommend says what hints would save. If it speaks only HTTP/1.1, state that:",
+                verdict.message
             );
             verdict.command = Some(command);
         }

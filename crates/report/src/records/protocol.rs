@@ -17,7 +17,8 @@ impl Survey<'_> {
         let signs = self.signs(name, state.slices.iter());
         // A missing sign is the last objection.
         let objections = self.objections_by(name, &signs);
-        if objections.iter().find_map(Objection::skip) != Some(Skip::UnknownProtocol) {
+        let skip = objections.iter().find_map(Objection::skip);
+        if skip != Some(Skip::UnknownProtocol) || !signs.probes.allow_http(&state) {
             return None;
         }
         let ports = signs.probes.ports_without_sign(&state).into_iter();

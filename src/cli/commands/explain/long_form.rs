@@ -199,12 +199,16 @@ fn answer(out: &mut impl Write, service: &ServiceReport) -> io::Result<()> {
         Some(net) => safety_net::state(out, row, net)?,
         None => measured::headline(out, service, scope)?,
     }
+    let label = match row.uncounted_in_zone {
+        Some(_) => "Counted",
+        None => "Planned",
+    };
     let mut sentences = Vec::new();
     if !is_relative(service) {
         let in_zone = figures(row.now, row.after, row.changes).in_zone;
-        sentences.push(format!("Planned: in zone {in_zone}."));
+        sentences.push(format!("{label}: in zone {in_zone}."));
     } else if let Some(effect) = effect(row, row.now, row.after) {
-        sentences.push(format!("Planned: {effect}{scope}."));
+        sentences.push(format!("{label}: {effect}{scope}."));
     }
     if let Some(name) = &row.heuristic
         && let Some(source) = &row.opt_in

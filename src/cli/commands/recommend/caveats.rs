@@ -147,6 +147,12 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
              The Service's reason has the spread."
         ));
     }
+    if let Some(names) = names(|it| it.hints_open_connections) {
+        caveats.push(format!(
+            "These have hints, although their ports suggest open connections: {names}. Limit the \
+             age of those, or opt out."
+        ));
+    }
     let of_data_plane =
         data_plane::warnings(&view.detection, [], Interest::Net, view.files().is_some());
     caveats.extend(of_data_plane.iter().map(|it| words::sentence(it)));

@@ -448,8 +448,10 @@ const UNKNOWN: Pick = Pick::Skipped(Skip::UnknownProtocol);
 fn the_leader_picks_only_a_service_whose_main_ports_show_http() {
     let none = || read(&Value::Null);
     let tcp = read(&json!({"tcpSocket": {"port": 8080}}));
+    let grpc = read(&json!({"grpc": {"port": 8080}, "httpGet": {"port": 9090}}));
     for (names, probes, expected) in [
         (&["main"][..], none(), UNKNOWN),
+        (&["http"], grpc, UNKNOWN),
         (&["main"], tcp, UNKNOWN),
         (&["main"], get(8080), Pick::Placed),
         (&["main"], get(9090), UNKNOWN),

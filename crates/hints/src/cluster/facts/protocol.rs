@@ -1,5 +1,5 @@
-//! Whether a Service shows HTTP/1.1. A pool of such connections leaves a slow pod by itself, so hints
-//! are safe for it. They are not for gRPC, and the pods' CPU can't tell the two apart.
+//! Whether a Service shows HTTP/1.1. A pool of such connections leaves a slow pod by itself, so
+//! hints are safe for it. They are not for gRPC, and the pods' CPU can't tell the two apart.
 //!
 //! All ports of a Service share its hints, so each main port needs one of these signs:
 //!
@@ -50,12 +50,20 @@ impl SeenProbes {
         main_ports(state).is_empty() || !self.ports_without_sign(state).is_empty()
     }
 
+    /// Whether the Service has TCP ports, and no `grpc` probe uses one of them.
+    pub fn allow_http(&self, state: &ServiceState) -> bool {
+        let is_grpc = |port| matches!(self, Self::Read(probes) if probes.show_grpc(port));
+        let ports = main_ports(state);
+        !ports.is_empty() && !ports.iter().any(|(_, number)| is_grpc(*number))
+    }
+
     /// The main ports of the Service that don't show HTTP/1.1.
     pub fn ports_without_sign<'s>(&self, state: &'s ServiceState) -> Vec<&'s PortKey> {
         let stored_skip = state.stored_weights().map(|it| it.skip());
         let shows_http = |port: &PortKey, number: i64| {
             let is_named = has_word(&port.name, &WORDS);
             match (self, stored_skip) {
+                (Self::Read(probes), _) if probes.show_grpc(number) => false,
                 (Self::Read(probes), _) => probes.http_ports().any(|it| it == number || is_named),
                 (Self::Missing, Some(None)) => true,
                 (Self::Missing, Some(Some(Skip::UnknownProtocol))) => false,

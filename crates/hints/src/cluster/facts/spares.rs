@@ -12,8 +12,8 @@ impl Samples {
         !state.facts.follows_hints && !self.pods_listen(state)
     }
 
-    /// Whether each Ready pod of the Service has a probe on a target port, and so listens. Pods that
-    /// have not been read don't count, but one must have been.
+    /// Whether each Ready pod of the Service has a probe on a target port, and so listens. Pods
+    /// that have not been read don't count, but one must have been.
     fn pods_listen(&self, state: &ServiceState) -> bool {
         let ports = main_ports(state);
         let listens = |pod: &PodResources| ports.iter().any(|(_, port)| pod.probes.reach(*port));

@@ -183,7 +183,7 @@ impl Suitability<'_> {
             && !self.asks_for_hints()
             && !self.state.facts.follows_hints
             && !self.state.stays_open()
-            && !namespace().is_some_and(|it| it.follows_hints)
+            && !namespace().is_some_and(|it| it.annotations.follows_hints == Some(Ok(true)))
     }
 
     /// Whether a setting of the Service itself shows that its owner has chosen hints.

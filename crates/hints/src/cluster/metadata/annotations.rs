@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 pub(in crate::cluster) use self::cpu::read_spread;
 pub use self::cpu::{CpuCapacity, CpuTarget};
-use self::cpu::{read_capacity, read_safety_net, read_target, read_threads};
+use self::cpu::{read_capacity, read_target, read_threads};
 use super::callers::Callers;
 use crate::cluster::parse::loose::{Pairs, WireText};
 use crate::cluster::parse::wire::Metadata;
@@ -256,6 +256,8 @@ pub struct Annotations {
     pub safety_net: Option<ParseResult<bool>>,
     /// Whether [`THREADS`] is `several`.
     pub has_threads: Option<ParseResult<bool>>,
+    /// [`FOLLOWS_HINTS`]. On a Namespace, it only stands in for a sign of HTTP/1.1.
+    pub follows_hints: Option<ParseResult<bool>>,
 }
 
 impl Annotations {
@@ -279,8 +281,9 @@ impl Annotations {
             cpu_capacity: annotation(CPU_CAPACITY).map(read_capacity),
             cpu_target: annotation(TARGET_CPU).map(read_target),
             spread: annotation(SPREAD).map(read_spread),
-            safety_net: annotation(SAFETY_NET).map(read_safety_net),
+            safety_net: annotation(SAFETY_NET).map(|it| read_switch(SAFETY_NET, it)),
             has_threads: annotation(THREADS).map(read_threads),
+            follows_hints: annotation(FOLLOWS_HINTS).map(|it| read_switch(FOLLOWS_HINTS, it)),
         }
     }
 
@@ -320,6 +323,7 @@ impl Annotations {
             error(self.spread.as_ref()),
             error(self.safety_net.as_ref()),
             error(self.has_threads.as_ref()),
+            error(self.follows_hints.as_ref()),
         ];
         errors.into_iter().flatten()
     }
@@ -402,6 +406,12 @@ fn read_callers(value: &str, namespace: Option<&str>) -> ParseResult<Callers> {
 fn read_weights_from(value: &str) -> ParseResult<WeightsFrom> {
     let problem = "expected load or capacity";
     WeightsFrom::parse(value).ok_or_else(|| invalid(WEIGHTS_FROM, value, problem).into())
+}
+
+pub(in crate::cluster) fn read_switch(key: &'static str, value: &str) -> ParseResult<bool> {
+    let problem = "expected true or false; any other value counts as false";
+    let parsed = value.trim().to_ascii_lowercase().parse();
+    parsed.map_err(|_| invalid(key, value, problem).into())
 }
 
 fn read_mode(value: &str) -> ParseResult<Mode> {

@@ -1,12 +1,12 @@
 //! Keys that are meant for zonewise, but that it never reads: those with another prefix, and labels.
 
 use super::annotations::{
-    ON_NAMESPACES, ON_SERVICES, THREADS, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+    FOLLOWS_HINTS, ON_NAMESPACES, ON_SERVICES, THREADS, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
 };
 use crate::cluster::parse::wire::Metadata;
 
 fn known_keys() -> impl Iterator<Item = &'static str> {
-    let others = [TOPOLOGY_MODE, TOPOLOGY_AWARE_HINTS, THREADS].into_iter();
+    let others = [TOPOLOGY_MODE, TOPOLOGY_AWARE_HINTS, THREADS, FOLLOWS_HINTS].into_iter();
     others.chain(ON_SERVICES).chain(ON_NAMESPACES)
 }
 

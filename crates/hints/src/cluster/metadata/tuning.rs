@@ -23,7 +23,8 @@ pub(in crate::cluster) const SKIP: &str = "skip";
 /// The item that marks a value of the safety net, as in `spread=0,need=3,by=net`.
 pub(in crate::cluster) const BY_NET: &str = "by=net";
 
-/// The key of the gain that reports do not count yet, as in `spread=50,unanswered=15`. No plan uses it.
+/// The key of the gain that reports do not count yet, as in `spread=50,unanswered=15`. No plan uses
+/// it.
 pub(in crate::cluster) const UNANSWERED: &str = "unanswered";
 
 /// The loop's demands on the plan of one Service. The default demands nothing.

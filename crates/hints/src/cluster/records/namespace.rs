@@ -1,6 +1,5 @@
 //! The settings that a Namespace passes to its Services.
 
-use super::service_facts::follows_hints;
 use crate::cluster::metadata::annotations::Annotations;
 use crate::cluster::parse::wire::{Namespace, Wire as _};
 
@@ -9,8 +8,6 @@ use crate::cluster::parse::wire::{Namespace, Wire as _};
 pub struct NamespaceRecord {
     /// The mode (Active, Observe or Off) and the default settings for the Namespace's Services.
     pub annotations: Annotations,
-    /// Whether `follows-hints` is `true`. It only stands in for a sign of HTTP/1.1.
-    pub follows_hints: bool,
     /// The path of the first malformed field. If set, no decision is possible for any Service in the Namespace.
     pub malformed_field: Option<&'static str>,
 }
@@ -20,7 +17,6 @@ impl NamespaceRecord {
     pub fn read(wire: &Namespace<Box<str>>) -> Self {
         Self {
             annotations: Annotations::read(wire.metadata()),
-            follows_hints: wire.metadata().is_some_and(follows_hints),
             malformed_field: wire.malformed_field(),
         }
     }

@@ -5,7 +5,7 @@ use super::open_connections::{HTTP, Port, has_word};
 use super::service::has_node_port;
 use super::slice::SliceRecord;
 use crate::cluster::metadata::annotations::{
-    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE,
+    FOLLOWS_HINTS, HEURISTIC, SAFETY_NET, TOPOLOGY_AWARE_HINTS, TOPOLOGY_MODE, read_switch,
 };
 use crate::cluster::parse::loose::Loose;
 use crate::cluster::parse::wire::{Metadata, OwnerReference, Service, ServicePort, Wire as _};
@@ -189,9 +189,9 @@ impl ServiceFacts {
 }
 
 /// Whether [`FOLLOWS_HINTS`] is `true`.
-pub(super) fn follows_hints(metadata: &Metadata<Box<str>>) -> bool {
+fn follows_hints(metadata: &Metadata<Box<str>>) -> bool {
     let value = metadata.annotation(FOLLOWS_HINTS);
-    value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+    value.is_some_and(|it| read_switch(FOLLOWS_HINTS, it) == Ok(true))
 }
 
 fn changeable(metadata: &Metadata<Box<str>>) -> Vec<(&'static str, Box<str>)> {

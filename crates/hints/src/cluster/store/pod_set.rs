@@ -14,12 +14,12 @@ impl PodSet {
     pub fn of(state: &ServiceState) -> Self {
         let hasher = foldhash::quality::FixedState::default();
         let endpoints = state.slices.iter().flat_map(|it| &it.endpoints);
-        let mut hashes: Vec<u64> = endpoints
+        let mut pods: Vec<u64> = endpoints
             .map(|it| hasher.hash_one((it.pod, it.address)))
             .collect();
-        hashes.sort_unstable();
-        hashes.dedup();
-        Self(hashes.as_slice().into())
+        pods.sort_unstable();
+        pods.dedup();
+        Self(pods.as_slice().into())
     }
 
     /// Whether at least half of these pods are gone from the `state`.

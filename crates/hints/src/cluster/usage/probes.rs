@@ -14,8 +14,21 @@ pub struct Probes(Box<[Probe]>);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Probe {
     port: i64,
-    is_http: bool,
+    action: Action,
 }
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Action {
+    Http,
+    Tcp,
+    Grpc,
+}
+
+const ACTIONS: [(&str, Action); 3] = [
+    ("httpGet", Action::Http),
+    ("tcpSocket", Action::Tcp),
+    ("grpc", Action::Grpc),
+];
 
 impl Probes {
     /// Those of the `containers` of a `v1` Pod.
@@ -23,10 +36,9 @@ impl Probes {
         let mut all = Vec::new();
         for container in containers {
             for probe in ["readinessProbe", "livenessProbe", "startupProbe"] {
-                for kind in ["httpGet", "tcpSocket", "grpc"] {
-                    let port = own_port(&container[probe][kind], container);
-                    let is_http = kind == "httpGet";
-                    all.extend(port.map(|port| Probe { port, is_http }));
+                for (key, action) in ACTIONS {
+                    let port = own_port(&container[probe][key], container);
+                    all.extend(port.map(|port| Probe { port, action }));
                 }
             }
         }
@@ -51,7 +63,14 @@ impl Probes {
 
     /// The ports of the `httpGet` probes.
     pub fn http_ports(&self) -> impl Iterator<Item = i64> {
-        self.0.iter().filter(|it| it.is_http).map(|it| it.port)
+        let of_http = self.0.iter().filter(|it| it.action == Action::Http);
+        of_http.map(|it| it.port)
+    }
+
+    /// Whether a `grpc` probe uses the `port`.
+    pub fn show_grpc(&self, port: i64) -> bool {
+        let action = Action::Grpc;
+        self.0.contains(&Probe { port, action })
     }
 }
 

@@ -192,8 +192,8 @@ impl Samples {
 
     /// Whether one of these `pods` is idle and another works, as a whole or in one container.
     ///
-    /// Example: the apps use 120, 3 and 3 millicores, and each has a sidecar at 25. The sums of 145,
-    /// 28 and 28 would pass for work.
+    /// Example: the apps use 120, 3 and 3 millicores, and each has a sidecar at 25. The sums of
+    /// 145, 28 and 28 would pass for work.
     pub fn has_idle_among(&self, pods: &[PodId]) -> bool {
         /// A container with a smaller part of the busiest pod's CPU does not do the pod's work.
         const LEAST_PART: f64 = 0.25;

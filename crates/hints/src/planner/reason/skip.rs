@@ -143,7 +143,7 @@ impl Skip {
                  connections, limit the age of those",
             ),
             Self::UnknownProtocol => (
-                "neither its ports nor its pods' probes show HTTP/1.1",
+                "nothing that was read shows HTTP/1.1",
                 "if it speaks HTTP/1.1, set appProtocol: http on its ports, or annotate it or its \
                  Namespace with recommend.zonewise.dev/follows-hints=true",
             ),

@@ -1,7 +1,7 @@
 //! Parses the annotations that say how much CPU a Service's pods can take, how much of it they may
 //! use, how far their load must be spread, and whether the safety net watches them.
 
-use super::{CPU_CAPACITY, ParseResult, SAFETY_NET, SPREAD, TARGET_CPU, THREADS, invalid};
+use super::{CPU_CAPACITY, ParseResult, SPREAD, TARGET_CPU, THREADS, invalid};
 use crate::planner::counts::ratio;
 use crate::planner::decimal;
 use crate::planner::quantity::{NANOCORES, parse_nanocores};
@@ -78,12 +78,6 @@ pub(in crate::cluster) fn read_spread(value: &str) -> ParseResult<u8> {
     let percent = millionths.and_then(|it| u8::try_from(it.div_ceil(10_000)).ok());
     let problem = "not a percentage from 0% to 100%, such as 60%, or none";
     percent.ok_or_else(|| invalid(SPREAD, value, problem).into())
-}
-
-pub(super) fn read_safety_net(value: &str) -> ParseResult<bool> {
-    let problem = "expected true or false; any other value counts as false";
-    let parsed = value.trim().to_ascii_lowercase().parse();
-    parsed.map_err(|_| invalid(SAFETY_NET, value, problem).into())
 }
 
 pub(super) fn read_threads(value: &str) -> ParseResult<bool> {
