@@ -229,7 +229,7 @@ impl Learner {
         };
         self.proposed = Some(oldest.clone()..=newest);
         // Such a write is only for reports, and must change none of the loop's waits.
-        if update.cause == ChangeCause::Answer {
+        if update.cause == ChangeCause::Counted {
             return;
         }
         self.shared.last_cause = Some(update.cause);
@@ -241,7 +241,7 @@ impl Learner {
             ChangeCause::NoSpareCpu => service.net.is_some(),
             ChangeCause::FixedSpread
             | ChangeCause::IdlePods
-            | ChangeCause::Untested
+            | ChangeCause::NoZoneWeights
             | ChangeCause::ToOverlap => false,
             _ => tuning.spread > service.tuning().spread,
         };

@@ -46,6 +46,7 @@ mod state;
 mod tracker;
 
 pub use self::driver::{Driven, Driver, Due, Glance};
+pub use self::judge::busy::LASTING_WINDOWS;
 pub use self::judge::fullness::{
     assess, assumes_one_thread, step_overload, would_be_busy, would_be_nearly_busy,
     would_be_nearly_busy_from,

@@ -33,7 +33,7 @@ use crate::state::full_pod::FullPod;
 const WATCHED: f64 = 0.4;
 
 /// A pressure lasts if this many windows in a row show it. By then, new hints have had two windows to work.
-const LASTING_WINDOWS: usize = 3;
+pub const LASTING_WINDOWS: usize = 3;
 
 /// Kubernetes notices a dead node within this many windows. Samples that are missing for longer have another cause.
 const SILENT_WINDOWS: usize = 2;

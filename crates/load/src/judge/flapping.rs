@@ -12,7 +12,7 @@ use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::decide::Snapshot;
 
-use crate::sample::pods::{PodHistory, pods};
+use crate::sample::pods::{PodHistory, pods, should_be_ready};
 
 /// A pod's losses of readiness count until it has had none for so many windows.
 const MEMORY_WINDOWS: usize = 10;
@@ -47,8 +47,7 @@ impl FlapWatch {
         // For each zone, how many more of its pods flap than don't.
         let mut majorities: BTreeMap<Option<u16>, i64> = BTreeMap::new();
         for (pod, endpoint) in pods(snapshot) {
-            let is_on_dead_node = endpoint.node.is_some_and(|it| snapshot.is_node_down(it));
-            if endpoint.terminating || is_on_dead_node || !history.has_been_ready(pod) {
+            if !should_be_ready(snapshot, endpoint) || !history.has_been_ready(pod) {
                 continue;
             }
             let mut losses = earlier.remove(&pod).unwrap_or_default();

@@ -166,13 +166,13 @@ impl Shared {
         let load = zone.and_then(|zone| mean_load(pod_loads, zone));
         let pods_work = lag.remaining >= NO_WORK;
         let has_fallen_to_idle = self.baseline.idle_zone() == Some(&*lag.zone);
-        // Only pods that may be broken are worth giving up tested weights for the nodes' guess.
-        let is_tested = service.net.is_none() && service.is_learned() && before.is_none();
-        let keeps_weights = is_tested && !service.has_given_weights() && pods_work;
+        // Only pods that may be broken are worth giving up learned weights for the nodes' guess.
+        let is_measured = service.net.is_none() && service.is_learned() && before.is_none();
+        let keeps_weights = is_measured && !service.has_given_weights() && pods_work;
         let now = Circumstances {
             window: reading.window,
             has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
-            // A pause would end a start with hints that nothing has tested. If idle pods do not
+            // A pause would end a start with hints that no sample has shown. If idle pods do not
             // listen, those would cut their zone off.
             forbids_pause: reading.busy.is_busy()
                 || keeps_weights

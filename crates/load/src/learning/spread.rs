@@ -5,8 +5,8 @@
 //! 65 % of the pods, no demand loads a pod above 1 / 0.65 times the average.
 //!
 //! Example: six pods, of which those of one zone are busy. Each zone gets all six at once. After three calm samples it has
-//! five, in a *first step* whose load shows the demand. Three samples later, the usual plan returns.
-//! Pods that lack the headroom for that (`safe_step.rs`) take a smaller step, or none.
+//! five, in a *first step* whose load shows the demand. Three samples later, the usual plan
+//! returns. Pods that lack the headroom for that (`safe_step.rs`) take a smaller step, or none.
 //!
 //! If the same zone's pods are busy again after a step, that is a *relapse*. The first step then waits ten windows, and twice
 //! as long after each further relapse. If only other pods are busy, the clients have moved. That is no relapse the first time,

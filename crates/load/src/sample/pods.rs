@@ -182,8 +182,7 @@ impl PodHistory {
         let mut by_zone = Vec::new();
         for (pod, endpoint) in pods(snapshot) {
             let is_lost = self.lost.contains_key(&pod);
-            let is_on_dead_node = endpoint.node.is_some_and(|it| snapshot.is_node_down(it));
-            if !endpoint.terminating && !is_on_dead_node {
+            if should_be_ready(snapshot, endpoint) {
                 by_zone.push((snapshot.zone_of(endpoint), is_lost));
             }
         }
@@ -217,4 +216,9 @@ pub fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> 
     pods.sort_by_key(|(pod, _)| *pod);
     pods.dedup_by_key(|(pod, _)| *pod);
     pods
+}
+
+/// Whether neither its end nor its node would explain that a pod is unready.
+pub(crate) fn should_be_ready(snapshot: &Snapshot<'_>, endpoint: &EndpointRecord) -> bool {
+    !endpoint.terminating && !endpoint.node.is_some_and(|it| snapshot.is_node_down(it))
 }

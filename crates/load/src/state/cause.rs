@@ -49,7 +49,7 @@ pub enum ChangeCause {
     /// The need is stored, under the safety net with the demand, and no hint changes.
     Measured,
     /// Reports begin to count the gain of the hints, and no hint changes.
-    Answer,
+    Counted,
     /// The spread of a safe start narrows.
     Start,
     /// A safe start begins, because the hints may never have carried traffic.
@@ -57,7 +57,7 @@ pub enum ChangeCause {
     /// The weights end, because the Service has no endpoints.
     NoPods,
     /// A safe start begins, because `zone-weights` were removed.
-    Untested,
+    NoZoneWeights,
     /// The safety net takes a Service with `PreferSameZone` over from its Namespace's Overlap.
     ToNet,
     /// Overlap takes it back, because the pods' CPU capacity is unknown.
@@ -74,7 +74,7 @@ impl ChangeCause {
     pub fn is_bookkeeping(self) -> bool {
         matches!(
             self,
-            Self::Confirmed | Self::Measured | Self::Answer | Self::NoPods
+            Self::Confirmed | Self::Measured | Self::Counted | Self::NoPods
         )
     }
 
@@ -125,10 +125,10 @@ impl fmt::Display for ChangeCause {
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",
             Self::Measured => "the traffic was measured against the pods' CPU",
-            Self::Answer => "half of the pods have been replaced since the hints narrowed",
+            Self::Counted => "half of the pods have been replaced since the hints narrowed",
             Self::Start => "the load of the starting Service was measured",
             Self::NoTraffic => "the pods are idle, so nothing shows where the clients are",
-            Self::Untested => "the zone-weights were removed, so the load must first show where the clients are",
+            Self::NoZoneWeights => "the zone-weights were removed, so the load must first show where the clients are",
             Self::ToNet => "the Service has PreferSameZone, so the safety net replaces the Overlap of its Namespace",
             Self::ToOverlap => "the pods' CPU capacity is unknown, so the Overlap of the Namespace replaces the safety net",
             Self::NoPods => "the Service has no pods",

@@ -7,8 +7,8 @@
 //!
 //! Hints can't move open connections away from a full pod. So a Service with gRPC or an unknown
 //! protocol is a candidate only if its smallest pod could carry all of the traffic. Idle pods show
-//! nothing of that. Other lasting protocols get no such exception, because CPU is rarely what limits
-//! a database or a broker.
+//! nothing of that. Other lasting protocols get no such exception, because CPU is rarely what
+//! limits a database or a broker.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

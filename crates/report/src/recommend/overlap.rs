@@ -84,8 +84,9 @@ impl OverlapPlan {
         gains && !would_be_busy(weakest, overload)
     }
 
-    /// For a `spread` of the load loop, at or above the `fixed` one. The two kinds differ only where
-    /// there are regions, which the loop's spread joins. `None` if the address type gets no hints.
+    /// For a `spread` of the load loop, at or above the `fixed` one. The two kinds differ only
+    /// where there are regions, which the loop's spread joins. `None` if the address type gets no
+    /// hints.
     fn of(run: &DryRun<'_>, spread: u8, fixed: u8, raised: Option<Threshold>) -> Option<Self> {
         let mut snapshot = with_fixed_spread(run, spread)?;
         if spread != fixed && run.snapshot.capacity().regions().is_some() {

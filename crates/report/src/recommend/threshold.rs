@@ -1,8 +1,8 @@
 //! What a threshold above the default limit would add to the saving. Only the owner of a Service
 //! knows whether something other than CPU limits its pods, so no action sets one.
 //!
-//! Example: 2/2/1 pods keep 75 % in zone. With all traffic in zone, the lone pod gets 67 % more than
-//! the average. So a threshold of 70 % adds 25 points.
+//! Example: 2/2/1 pods keep 75 % in zone. With all traffic in zone, the lone pod gets 67 % more
+//! than the average. So a threshold of 70 % adds 25 points.
 
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::headroom::DEFAULT_LIMIT;

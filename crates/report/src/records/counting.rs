@@ -28,7 +28,7 @@ impl<'a> Counting<'a> {
     pub(super) fn take_uncounted(&self, report: &mut QualityReport) -> Option<f64> {
         let (policy, snapshot) = (&self.run.policy, self.run.snapshot);
         let planned = report.in_zone_share?;
-        let counted = policy.answered_share(snapshot, planned, self.without_hints?);
+        let counted = policy.counted_share(snapshot, planned, self.without_hints?);
         report.in_zone_share = Some(counted);
 
         let uncounted = (planned - counted).min(f64::from(snapshot.unanswered()) / 100.0);

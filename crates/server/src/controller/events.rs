@@ -7,7 +7,7 @@
 //! Weights that follow the load cause `ZoneWeightsChanged` and `ZoneWeightsHeld`. zonewise's own Namespace gets the Warnings
 //! `ZoneLoadCollapsed` and `ZoneIsolated`, and `ZoneIsolationEnded`.
 //! The safety net causes `BorrowingStarted` and `BorrowingEnded`, and a safe start `StartEnded`.
-//! A spread that has long waited for the load to follow causes `SpreadStays`.
+//! A spread that has long waited for metrics or a weak pod causes `SpreadStays`.
 //!
 //! Every replica records the changes after its startup, but only the leader posts Events. A new leader also posts the
 //! changes of the last minute.
@@ -108,7 +108,7 @@ pub enum EventState {
     BorrowingEnded,
     /// The safe start has ended.
     StartEnded,
-    /// For long, no sample has shown that the load follows the last step of the spread.
+    /// The next step of the spread has long waited for metrics, or for a weak pod.
     SpreadStays,
     /// This zone seems to fail as a whole.
     ZoneCollapsed(Arc<str>),

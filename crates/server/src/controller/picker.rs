@@ -32,7 +32,7 @@ use zonewise_hints::settings::{Mode, Settings};
 use zonewise_report::TrafficTable;
 
 use self::clocks::Clocks;
-use self::full_pods::{FullPods, has_full_pod};
+use self::full_pods::{FullPodSkips, has_full_pod};
 use self::reading::{REFRESH_WINDOWS, Reads, Subject, Subjects};
 use super::lease::Leadership;
 use super::load::proposals::{Proposal, Proposals};
@@ -70,7 +70,7 @@ pub(crate) struct Picker {
 struct Term {
     reads: Reads,
     clocks: Clocks,
-    full_pods: FullPods,
+    full_pods: FullPodSkips,
     log: ChangeLog,
     read_at: Option<Instant>,
     /// Whether a Service inherited Overlap at the last read.

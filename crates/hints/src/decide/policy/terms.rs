@@ -82,7 +82,7 @@ impl Policy {
 
     /// The `planned` share in zone, less the gain that open connections may still prevent. The
     /// first hints of a start gain nothing, even if they keep a zone to its own pods.
-    pub fn answered_share(&self, snapshot: &Snapshot<'_>, planned: f64, without_hints: f64) -> f64 {
+    pub fn counted_share(&self, snapshot: &Snapshot<'_>, planned: f64, without_hints: f64) -> f64 {
         if self.net.is_none() && snapshot.tuning().is_before_first_step() {
             return without_hints.min(planned);
         }

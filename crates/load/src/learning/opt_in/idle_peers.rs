@@ -1,8 +1,8 @@
 //! No spread narrows while some pods work and others with the same hints are idle.
 //!
 //! Example: two pods are Ready, but only the elected one listens, and clients retry until they reach
-//! it. A step would leave one zone with only the other pod, and no sample would ever show that. Pods
-//! that are known to listen are no spare replicas.
+//! it. A step would leave one zone with only the other pod, and no sample would ever show that.
+//! Pods that are known to listen are no spare replicas.
 
 use zonewise_hints::cluster::parse::pod_id::PodId;
 

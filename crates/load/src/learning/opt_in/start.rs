@@ -58,7 +58,8 @@ impl StartWatch {
                 is_start,
                 ..Tuning::START
             };
-            return Comparison::new(service, &service.present).lend(tuning, ChangeCause::Untested);
+            return Comparison::new(service, &service.present)
+                .lend(tuning, ChangeCause::NoZoneWeights);
         }
 
         if !is_start || service.has_given_weights() {

@@ -49,7 +49,7 @@ impl UnansweredGain {
         }
         Some(WeightsUpdate {
             is_learned: service.is_learned(),
-            ..same_weights(service, renewed(service)?, ChangeCause::Answer)
+            ..same_weights(service, renewed(service)?, ChangeCause::Counted)
         })
     }
 

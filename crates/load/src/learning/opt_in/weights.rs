@@ -161,7 +161,8 @@ impl OptInMemory {
             }
             Evidence::Measured(pod_loads) if pod_loads.fit.reveals_demand && !lacks_evidence => {
                 shared.demand.learn(service, pod_loads, Learning::default());
-                // The load under the first step is uneven on purpose, and the next step brings new weights.
+                // The load under the first step is uneven on purpose, and the next step brings new
+                // weights.
                 if service.is_at_first_step {
                     return Ok(None);
                 }

@@ -182,7 +182,7 @@ impl Subject<'_> {
     ) -> ActionVerdict {
         let message = format!(
             "{about_load} Overlap starts with an even load, and keeps more traffic in zone in steps \
-             that fill no pod."
+             that the measured load allows."
         );
         let change = ServiceChange::overlap(self.survey, self.state, self.record);
         ActionVerdict {

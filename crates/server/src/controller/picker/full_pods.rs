@@ -1,7 +1,8 @@
 //! An inherited Overlap ends if a pod stays full under equal hints, beside pods with room.
 //!
-//! Such a Service only seemed to speak HTTP/1.1, as with WebSockets or gRPC beside HTTP on one port.
-//! Its connections end with its pods, so the skip lasts until half of those have been replaced.
+//! Such a Service only seemed to speak HTTP/1.1, as with WebSockets or gRPC beside HTTP on one
+//! port. Its connections end with its pods, so the skip lasts until half of those have been
+//! replaced.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,21 +13,20 @@ use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::store::pod_set::PodSet;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::Skip;
-use zonewise_load::{ServiceCpu, is_among_idle_pods};
+use zonewise_load::{LASTING_WINDOWS, ServiceCpu, float, is_among_idle_pods};
 
-/// The load loop names a full pod in its third window, so these make ten. A pool of HTTP/1.1
-/// connections leaves such a pod far sooner.
-const FURTHER_WINDOWS: u32 = 7;
+/// A pool of HTTP/1.1 connections leaves a full pod far sooner than in so many windows.
+const FULL_WINDOWS: usize = 10;
 
 #[derive(Default)]
-pub(super) struct FullPods {
+pub(super) struct FullPodSkips {
     /// Since when each Service with a place has had such a pod.
     since: HashMap<Arc<str>, Instant>,
     /// The pods of each Service with the stored skip, as this leader first saw them.
     skipped: HashMap<Arc<str>, PodSet>,
 }
 
-impl FullPods {
+impl FullPodSkips {
     /// Returns the Services whose stored skip has ended.
     pub(super) fn released(&mut self, cluster: &Cluster) -> Vec<Arc<str>> {
         let mut earlier = std::mem::take(&mut self.skipped);
@@ -63,7 +63,8 @@ impl FullPods {
                 None if spread == EVEN => now,
                 None => continue,
             };
-            if now - since >= window * FURTHER_WINDOWS {
+            // The load loop names a full pod only once that has lasted.
+            if (now - since).div_duration_f64(window) >= float(FULL_WINDOWS - LASTING_WINDOWS) {
                 lasting.push(name.clone());
             }
             self.since.insert(name, since);
@@ -87,7 +88,7 @@ mod tests {
     /// The window in which the Service loses its place, given its spread while it has a full pod.
     fn loss(spread_in: impl Fn(u32) -> Option<u8>) -> Option<u32> {
         let (start, window) = (Instant::now(), Duration::from_mins(1));
-        let mut full_pods = FullPods::default();
+        let mut full_pods = FullPodSkips::default();
         (0..30).find(|number| {
             let services = spread_in(*number).map(|it| (Arc::from("shop/web"), it));
             let now = start + window * *number;

@@ -162,13 +162,13 @@ impl World {
 
     pub fn store(&mut self, weights: &StoredWeights) {
         self.annotate(weights);
-        // A confirmation or a gain that begins to count changes no hint, and nor does the need that prepares Overlap
-        // for a loss.
+        // A confirmation or a gain that begins to count changes no hint, and nor does the need that
+        // prepares Overlap for a loss.
         let cause = self.tracker.last_cause();
         let prepares_for_loss = cause == Some(ChangeCause::Measured)
             && weights.tuning().threshold == 0
             && !self.prefers_same_zone();
-        let is_record = matches!(cause, Some(ChangeCause::Confirmed | ChangeCause::Answer));
+        let is_record = matches!(cause, Some(ChangeCause::Confirmed | ChangeCause::Counted));
         if !is_record && !prepares_for_loss {
             self.changes += 1;
         }

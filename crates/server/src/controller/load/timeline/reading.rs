@@ -112,5 +112,5 @@ fn in_zone_share(snapshot: &Snapshot<'_>, name: &str, settings: &Settings) -> Op
         return Some(planned);
     }
     let unhinted = share_of(&without_hints(&slices))?;
-    Some(Policy::of(snapshot, name, settings).answered_share(snapshot, planned, unhinted))
+    Some(Policy::of(snapshot, name, settings).counted_share(snapshot, planned, unhinted))
 }

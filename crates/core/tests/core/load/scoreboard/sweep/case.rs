@@ -235,7 +235,8 @@ impl Case {
         if self.has_grown {
             self.grow(&mut play);
         }
-        // The steps of Overlap's start belong to the first phase. Kept connections follow them late.
+        // The steps of Overlap's start belong to the first phase. Kept connections follow them
+        // late.
         let first_minutes = match (self.way_in, self.traffic) {
             (WayIn::SafetyNet, _) => 12,
             (WayIn::OptIn, Traffic::Short | Traffic::Late) => 25,
