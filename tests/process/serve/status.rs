@@ -72,12 +72,19 @@ fn the_api_agrees_with_explain_and_follows_changes() {
         }
     }
     assert_eq!(summary["totals"]["drifted"], 1);
-    assert_eq!(get(&serve, "summary")["generation"], summary["generation"]);
+    // A change from the start can still be due after the first index.
+    let generation = || get(&serve, "summary")["generation"].clone();
+    until("the generation rests", || {
+        let earlier = generation();
+        std::thread::sleep(std::time::Duration::from_millis(500));
+        generation() == earlier
+    });
+    let earlier = generation();
     replace(&file, cluster(&hinted(&balanced(), &ZONES)));
     until("the drift ends", || {
         get(&serve, "summary")["totals"]["drifted"] == 0
     });
-    assert_ne!(get(&serve, "summary")["generation"], summary["generation"]);
+    assert_ne!(generation(), earlier);
     assert_eq!(serve.count("zonewise_services_without_hints", &[]), 0);
 }
 
