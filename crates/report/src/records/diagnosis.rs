@@ -87,7 +87,7 @@ impl Diagnosis {
             && let Some(command) = run.survey.protocol_command(run.service)
         {
             verdict.message = format!(
-                "{} recommend says what hints would save. If it speaks only HTTP/1.1, state that:",
+                "{} If it speaks only HTTP/1.1, state that:",
                 verdict.message
             );
             verdict.command = Some(command);

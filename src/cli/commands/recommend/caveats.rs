@@ -149,7 +149,7 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
     }
     if let Some(names) = names(|it| it.hints_open_connections) {
         caveats.push(format!(
-            "These have hints, although their ports suggest open connections: {names}. Limit the \
+            "These have opted in, although their ports suggest open connections: {names}. Limit the \
              age of those, or opt out."
         ));
     }

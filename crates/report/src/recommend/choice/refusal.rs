@@ -84,7 +84,7 @@ impl Subject<'_> {
             )),
             Objection::UnknownProtocol => Some(ActionVerdict::none(
                 Skip::UnknownProtocol.brief(),
-                "Neither its ports nor its pods' probes show HTTP/1.1. Its connections may stay \
+                "Nothing that was read shows HTTP/1.1. Its connections may stay \
                  open, and hints can't move those away from a full pod.",
             )),
             Objection::RefusedZone => Some(ActionVerdict::none(
