@@ -123,8 +123,10 @@ impl TrafficTotals {
 }
 
 fn cost_of_row(row: &ServiceRow) -> Option<Stages> {
-    let traffic = row.traffic.as_ref().filter(|_| row.can_have_cost())?;
-    Some(traffic.monthly_cost)
+    if !row.can_have_cost() {
+        return None;
+    }
+    Some(row.traffic.as_ref()?.monthly_cost)
 }
 
 fn sum(a: Stages, b: Stages) -> Stages {

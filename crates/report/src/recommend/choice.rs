@@ -88,10 +88,12 @@ pub(super) fn choose(
         choice.verdict = inherited_net(survey, planned, &choice).unwrap_or(choice.verdict);
     }
 
-    let guesses = guesses(&choice.row, &state, &survey.objections(name));
-    if choice.verdict.action == Action::None && !guesses.is_empty() {
-        let overruled = survey.assuming(name, ServiceState::following_hints, judge);
-        choice = choice.noting_guesses(overruled.flatten()?, &guesses);
+    if choice.verdict.action == Action::None {
+        let guesses = guesses(&choice.row, &state, &survey.objections(name));
+        if !guesses.is_empty() {
+            let overruled = survey.assuming(name, ServiceState::following_hints, judge);
+            choice = choice.noting_guesses(overruled.flatten()?, &guesses);
+        }
     }
     if let Some(owner) = other_owner(name, &state)
         && !choice.is_by_annotation()

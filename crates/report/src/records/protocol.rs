@@ -27,10 +27,8 @@ impl Survey<'_> {
             Some(json!({"port": number, "appProtocol": "http"}))
         });
         Some(match patches.collect::<Option<Vec<_>>>() {
-            Some(ports) if !ports.is_empty() => {
-                command::patch(name, &json!({"spec": {"ports": ports}}))
-            }
-            _ => command::annotate(name, &format!("{FOLLOWS_HINTS}=true")),
+            Some(ports) => command::patch(name, &json!({"spec": {"ports": ports}})),
+            None => command::annotate(name, &format!("{FOLLOWS_HINTS}=true")),
         })
     }
 }

@@ -56,14 +56,16 @@ impl UnansweredGain {
     /// The stored points, or 0 if they count by now.
     fn points(&mut self, service: &CachedService<'_>) -> u8 {
         let stored = service.snapshot.unanswered();
-        let Some(state) = service.snapshot.service().filter(|_| stored > 0) else {
+        if stored > 0
+            && let Some(state) = service.snapshot.service()
+        {
+            let pods = self.pods.get_or_insert_with(|| PodSet::of(state));
+            if !pods.is_half_replaced(state) {
+                return stored;
+            }
+        } else {
             self.pods = None;
-            return 0;
-        };
-        let pods = self.pods.get_or_insert_with(|| PodSet::of(state));
-        if pods.is_half_replaced(state) {
-            return 0;
         }
-        stored
+        0
     }
 }

@@ -71,7 +71,9 @@ impl UnusedPods {
         let mut pod_loads = reading.pod_loads?.clone();
         if !self.0.is_empty() && !reading.service.may_have_spares() {
             for (pod, load) in pod_loads.routing.pods.iter().zip(&mut pod_loads.by_pod) {
-                load.take_if(|_| pod.id.is_some_and(|it| self.0.contains(&it)));
+                if pod.id.is_some_and(|it| self.0.contains(&it)) {
+                    *load = None;
+                }
             }
         }
         Some(pod_loads)
