@@ -107,7 +107,7 @@ const KEYS: &[[&str; 4]] = &[
         "recommend.zonewise.dev/follows-hints",
         "Service, Namespace",
         "`true`",
-        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service, or that its owner would revert a change. `recommend` can then give it an action, and an inherited Overlap can hint it. It also stands in for a sign of HTTP/1.1, and ends the guard for elected pods. On a Namespace, it only stands in for that sign",
+        "Overrules [the guesses](recommend.md#traffic-that-may-bypass-hints) that hints can't help the Service, or that its owner would revert a change. `recommend` can then give it an action, and an inherited Overlap can hint it. It also stands in for a sign of HTTP/1.1, and ends the guard for elected pods. On a Namespace, it only stands in for that sign. An invalid value counts as `false`",
     ],
     [
         "recommend.zonewise.dev/elsewhere",
