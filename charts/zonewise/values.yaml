@@ -268,6 +268,10 @@ certificates:
     # renews the CA after two thirds of this time; the old and the new CA overlap.
     # @section -- Certificates
     caLifetime: 8760h
+    # -- Create a ValidatingAdmissionPolicy that lets zonewise change only the `caBundle` of its webhook configurations, also with
+    # `rbac.create=false`. Set `false` only if you may not create one (docs/security.md#self-managed-certificates).
+    # @section -- Certificates
+    admissionPolicy: true
   certManager:
     # -- Issuer to use, such as `{name: corporate-ca, kind: ClusterIssuer}`. `kind` defaults to an Issuer in zonewise's
     # namespace. The issuer must set `ca.crt` in the Secret. If empty, the chart creates an Issuer with its own CA.

@@ -23,6 +23,7 @@ macro_rules! each_helm {
     };
 }
 
+mod admission_policy;
 mod alerts;
 mod arguments;
 mod dashboard;

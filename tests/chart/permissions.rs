@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use super::documented;
 use super::helm::{Helm, Objects, Release, text};
 use super::pods::render;
-use super::values::{certificates, merged};
+use super::tools::text_of;
+use super::values::{LEAST_PERMISSIONS, certificates, merged};
 
 /// `group/resource/name: verb` for each verb of each rule.
 fn granted<'a>(roles: impl IntoIterator<Item = &'a Value>) -> BTreeSet<String> {
@@ -94,6 +95,23 @@ fn each_part_of_the_replicas_adds_its_documented_rules() {
         let roles = [objects.all("ClusterRole"), objects.all("Role")].concat();
         assert_grant(&roles, &parts[..count]);
     }
+}
+
+#[test]
+fn the_least_permissions_are_those_of_the_webhook_and_only_read() {
+    let link = format!("](../{LEAST_PERMISSIONS})");
+    assert!(text_of("docs/security.md").contains(&link));
+    let values: Value = serde_saphyr::from_str(&text_of(LEAST_PERMISSIONS)).expect("it is YAML");
+    // With `auto`, only a rendering against a cluster would show the Job's roles.
+    assert_eq!(values["cleanup"]["enabled"], false);
+
+    let objects = rendered(&values);
+    assert_grant(&objects.0.iter().collect::<Vec<_>>(), &["The webhook"]);
+    for rule in roles(&objects) {
+        let (_, verb) = rule.split_once(": ").expect("it ends with a verb");
+        assert!(["get", "list", "watch"].contains(&verb), "{rule}");
+    }
+    assert_eq!(objects.all("ValidatingWebhookConfiguration").len(), 0);
 }
 
 #[test]

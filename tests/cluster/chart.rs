@@ -3,6 +3,7 @@
 //!
 //! Needs helm 4 (`make chart-tools`). Tests that need helm 3 or CRDs are ignored; `make ci` runs them.
 
+mod admission_policy;
 mod api_server;
 mod install;
 mod releases;

@@ -18,6 +18,7 @@ certificates:
     caBundle: ""
     secretName: ""
   selfManaged:
+    admissionPolicy: true
     caLifetime: 8760h
     certificateLifetime: 2160h
 cleanup:

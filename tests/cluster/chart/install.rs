@@ -16,6 +16,7 @@ mod hangs;
 mod helm_test;
 mod hints;
 mod installation;
+mod least_permissions;
 mod lifecycle;
 mod net_state;
 mod permissions;
@@ -54,6 +55,7 @@ tests![
     cleanup::a_job_that_never_starts_does_not_keep_the_release(),
     cleanup::a_release_without_an_account_for_the_job_has_none(),
     rendered::the_manual_applies_no_hook_and_removes_everything(),
+    least_permissions::the_least_permissions_suffice_for_hints_and_are_all_used(),
 ];
 
 #[test]

@@ -202,6 +202,7 @@ fn certificate() -> Vec<Switch> {
         switch("certificates.mode", json!("cert-manager")),
         switch("certificates.selfManaged.certificateLifetime", json!("24h")),
         switch("certificates.selfManaged.caLifetime", json!("17520h")),
+        switch("certificates.selfManaged.admissionPolicy", json!(false)),
         given(
             switch(
                 "certificates.certManager.issuerRef",

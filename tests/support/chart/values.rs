@@ -37,6 +37,9 @@ pub fn fallback_values() -> Value {
     serde_saphyr::from_str(&text).expect("fallback-values.yaml is YAML")
 }
 
+/// The values file that docs/security.md links to.
+pub const LEAST_PERMISSIONS: &str = "examples/values/least-permissions.yaml";
+
 /// Maps that count as a single value.
 const LEAF_MAPS: [&str; 9] = [
     "strategy",
