@@ -1,5 +1,6 @@
 //! Prints reports for a terminal. All text from the input passes through `words::printable`.
 
+mod data;
 pub(super) mod interaction;
 mod list;
 pub(super) mod measured;
@@ -14,7 +15,6 @@ use std::io::{self, Write};
 use std::sync::LazyLock;
 
 use anstyle::{AnsiColor, Color, Style};
-use serde::Serialize;
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::planner::capacity::{Exclusion, Measure};
 use zonewise_hints::planner::heuristic::Heuristic;
@@ -25,6 +25,7 @@ use zonewise_report::{
     CapacityReport, Category, IgnoredNodeReport, QualityReport, ServiceRow, Totals,
 };
 
+pub(super) use self::data::{json, json_line, yaml};
 pub(super) use self::list::{list, losses, rows};
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
 pub(super) use self::totals::{WHEN_COUNTED, bypassed, totals, uncounted, unweighed};
@@ -53,12 +54,6 @@ pub(super) enum Output {
     #[default]
     Table,
     Json,
-}
-
-pub(super) fn json(value: &impl Serialize) -> io::Result<()> {
-    let mut out = io::stdout().lock();
-    serde_json::to_writer_pretty(&mut out, value)?;
-    writeln!(out)
 }
 
 /// Prints the one line that leads from a report to the advice. A long command gets its own line.
@@ -271,9 +266,7 @@ fn shell_words(command: &str) -> Vec<&str> {
 
 /// Prints one line of comment, for YAML or a shell.
 pub(super) fn comment(out: &mut impl Write, text: &str) -> io::Result<()> {
-    // YAML also ends a comment at Unicode's line separators.
-    let text = words::printable(text).replace(['\u{2028}', '\u{2029}'], " ");
-    writeln!(out, "# {text}")
+    writeln!(out, "# {}", words::printable(text))
 }
 
 /// A [`paragraph`] without indentation.

@@ -1,6 +1,7 @@
 //! `zonewise explain`. `input.rs` has the files that several commands read.
 
 mod connection;
+mod escapes;
 mod flags;
 mod full_pods;
 mod gate;

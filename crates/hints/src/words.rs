@@ -111,17 +111,27 @@ pub fn and_more(more: usize) -> String {
     }
 }
 
-/// Escapes control characters, so that untrusted text can't move a terminal's cursor or change its colours.
+/// Escapes the characters with which untrusted text could move a terminal's cursor, change its
+/// colours, or reorder what it shows.
 pub fn printable(text: &str) -> String {
     let mut printable = String::with_capacity(text.len());
     for c in text.chars() {
-        if c.is_control() {
+        if steers_terminal(c) {
             printable.extend(c.escape_default());
         } else {
             printable.push(c);
         }
     }
     printable
+}
+
+/// Control characters, Unicode's line and paragraph separators, and its property `Bidi_Control`.
+pub fn steers_terminal(c: char) -> bool {
+    c.is_control()
+        || matches!(
+            c,
+            '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'
+        )
 }
 
 /// Truncates untrusted text to fit a log line. Some proxies respond with entire pages.

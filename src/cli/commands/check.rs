@@ -133,7 +133,7 @@ async fn run_checks(args: &CheckArgs) -> Result<Vec<NamedFinding>, Failure> {
             .and_then(TestPod::from_variables),
     };
     let rules = async |scope: Option<&Scope>| rules(args, &connected.client, &search, scope).await;
-    let waiting = |problem: &str| anstream::eprintln!("waiting for {problem}");
+    let waiting = |problem: &str| anstream::eprintln!("waiting for {}", words::printable(problem));
     Ok(check::run(&connected, options, rules, waiting).await?)
 }
 

@@ -328,7 +328,8 @@ impl IsolateArgs {
         if is_done && preview.writes > 0 {
             parts.push(format!("{} written", words::count(preview.writes, "slice")));
         }
-        writeln!(io::stdout(), "{}", parts.join("; ")).or_else(ignore_closed_pipe)
+        let line = words::printable(&parts.join("; "));
+        writeln!(io::stdout(), "{line}").or_else(ignore_closed_pipe)
     }
 
     fn print_json(

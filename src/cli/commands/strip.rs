@@ -354,6 +354,7 @@ fn connection_suffix() -> String {
 }
 
 fn print(text: &str) -> Result<(), Failure> {
+    let text = words::printable(text);
     writeln!(std::io::stdout(), "{text}").or_else(crate::cli::support::ignore_closed_pipe)
 }
 

@@ -267,10 +267,10 @@ fn print_data(
     let out = &mut anstream::stdout().lock();
     match output {
         ExplainOutput::Json => render::json(&document),
-        ExplainOutput::Yaml => print_yaml(out, &document),
+        ExplainOutput::Yaml => render::yaml(out, &document),
         ExplainOutput::Slices => {
             for slice in report.services.iter().flat_map(|service| &service.stored) {
-                print_yaml(out, slice)?;
+                render::yaml(out, slice)?;
             }
             Ok(())
         }
@@ -289,9 +289,4 @@ fn print_empty<S>(out: &mut impl Write, report: &Report<S>, message: &str) -> io
         return Ok(());
     }
     render::capacity(out, &report.capacity)
-}
-
-fn print_yaml(out: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
-    let text = serde_saphyr::to_string(value).map_err(io::Error::other)?;
-    writeln!(out, "---\n{}", text.trim_end())
 }

@@ -266,11 +266,11 @@ fn document(
     render::comment(out, comment)?;
     // JSON is valid YAML, and no parser takes its strings for numbers or booleans.
     writeln!(out, "apiVersion: builtin\nkind: PatchTransformer")?;
-    writeln!(out, "metadata:\n  name: {}", json!(name))?;
-    writeln!(out, "target: {target}")?;
+    render::json_line(out, "metadata:\n  name: ", &json!(name))?;
+    render::json_line(out, "target: ", target)?;
     writeln!(out, "patch: |")?;
     for operation in operations {
-        writeln!(out, "  - {operation}")?;
+        render::json_line(out, "  - ", operation)?;
     }
     Ok(())
 }

@@ -116,7 +116,7 @@ impl<'a> StripRun<'a> {
     fn print_failures(&self) {
         self.bar.finish_and_clear();
         for problem in &self.failed {
-            anstream::eprintln!("not stripped: {problem}");
+            anstream::eprintln!("not stripped: {}", words::printable(problem));
         }
     }
 
