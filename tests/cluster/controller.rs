@@ -5,6 +5,7 @@ mod breach;
 mod callers;
 mod deleted_nodes;
 pub mod env;
+mod first_write;
 pub mod isolation;
 mod ledger;
 mod left_to_kubernetes;
@@ -42,6 +43,7 @@ tests![
     load::learned_weights_outlast_their_leader_and_end_with_the_annotation(),
     load_loop::the_loop_follows_changes_of_demand_and_pods(),
     timeline::a_spike_of_one_sample_is_explained_thirty_windows_later(),
+    first_write::the_leader_hints_new_slices_that_their_service_does_not_own(),
     opt_out::an_opt_out_strips_all(),
     left_to_kubernetes::hints_do_not_outlive_the_opt_in(),
     left_to_kubernetes::a_service_in_mode_off_returns_to_the_hints_of_kubernetes(),

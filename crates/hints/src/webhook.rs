@@ -9,6 +9,7 @@ mod person;
 pub mod probe;
 pub mod review;
 mod sent;
+mod stranger;
 mod trigger_time;
 pub mod validate;
 mod warnings;

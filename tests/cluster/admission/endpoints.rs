@@ -181,7 +181,8 @@ pub async fn different_ports(ns: &TestNamespace<'_>) {
         ("two-metrics", spread("10.9.1", [2, 2, 2]), port("metrics")),
         ("two-none", spread("10.9.3", [5, 0, 0]), no_port),
     ] {
-        ns.create(&slice(name, "two", &endpoints, &[ports])).await;
+        ns.create_slice(&slice(name, "two", &endpoints, &[ports]))
+            .await;
     }
     let each_for_itself = |slices: &[EndpointSlice]| {
         let named = |name| slices.iter().filter(move |slice| name_of(slice) == name);
@@ -199,7 +200,8 @@ pub async fn different_ports(ns: &TestNamespace<'_>) {
         ("short-http", spread("10.9.2", [5, 5, 2]), port("http")),
         ("short-admin", spread("10.9.1", [1, 1, 0]), port("admin")),
     ] {
-        ns.create(&slice(name, "short", &endpoints, &[ports])).await;
+        ns.create_slice(&slice(name, "short", &endpoints, &[ports]))
+            .await;
     }
     ns.resubmit_until("short", "a port with too few", unhinted)
         .await;
@@ -284,7 +286,8 @@ pub async fn being_deleted(ns: &TestNamespace<'_>) {
     let let_go = json!({"metadata": {"finalizers": null}});
     ns.service(&service("web", &[mode("Auto"), no_selector()]))
         .await;
-    ns.create(&slice("going", "web", &uneven(), &[held])).await;
+    ns.create_slice(&slice("going", "web", &uneven(), &[held]))
+        .await;
     slices
         .delete("going", &DeleteParams::default())
         .await

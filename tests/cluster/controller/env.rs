@@ -194,10 +194,6 @@ impl ControllerEnv {
         }
     }
 
-    pub async fn create_slice(&self, slice: &EndpointSlice) {
-        self.create(slice).await;
-    }
-
     /// Applies a merge patch.
     pub async fn patch_service(&self, name: &str, patch: &Value) {
         self.patch::<Service>(name, patch).await;

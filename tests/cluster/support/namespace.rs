@@ -86,7 +86,8 @@ impl<'w> TestNamespace<'w> {
 
     /// Creates a slice and returns the stored version.
     pub async fn write(&self, name: &str, service: &str, endpoints: &[Endpoint]) -> EndpointSlice {
-        self.create(&slice(name, service, endpoints, &[])).await
+        self.create_slice(&slice(name, service, endpoints, &[]))
+            .await
     }
 
     /// Waits until zonewise has cached a slice whose first endpoint is ready and has a zone. The probe is a duplicate

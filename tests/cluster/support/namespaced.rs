@@ -7,7 +7,7 @@ use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
-use kube::{Client, Resource};
+use kube::{Client, Resource, ResourceExt as _};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -83,8 +83,26 @@ impl Namespaced {
         slices
     }
 
-    /// Creates a slice in a dry run and returns the result.
+    /// The `slice` with its Service as the owner, if that exists. The webhook leaves any other new
+    /// slice to the leader.
+    async fn owned(&self, slice: &EndpointSlice) -> EndpointSlice {
+        let mut slice = slice.clone();
+        if let Some(name) = slice.labels().get(SERVICE_NAME)
+            && let Ok(service) = self.api::<Service>().get(name).await
+        {
+            slice.owner_references_mut().extend(service.owner_ref(&()));
+        }
+        slice
+    }
+
+    /// Creates a slice that its Service owns, and returns the stored version.
+    pub async fn create_slice(&self, slice: &EndpointSlice) -> EndpointSlice {
+        self.create(&self.owned(slice).await).await
+    }
+
+    /// Like [`Self::create_slice`], as a dry run.
     pub async fn dry_run(&self, slice: &EndpointSlice) -> EndpointSlice {
+        let slice = &self.owned(slice).await;
         let dry = PostParams {
             dry_run: true,
             ..PostParams::default()

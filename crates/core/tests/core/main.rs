@@ -23,6 +23,7 @@ mod replica_table;
 mod reports;
 mod rewrites;
 mod sample;
+mod strangers;
 mod validate;
 
 use jiff::Timestamp;

@@ -102,11 +102,14 @@ struct Tables {
     services: FastMap<Arc<str>, Arc<ServiceState>>,
     /// Separate from `services`, so that a label change invalidates no evaluation.
     service_labels: FastMap<NameHash, HashedLabels>,
-    /// The sorted `namespace/name` of the headless Services, by namespace.
-    headless: FastMap<NameHash, Vec<Arc<str>>>,
+    /// The sorted `namespace/name` of the headless Services that have a pod, by its namespace.
+    headless: FastMap<(NameHash, bypass::Pod), Vec<Arc<str>>>,
     /// Only Namespaces with a non-empty record.
     namespaces: FastMap<Box<str>, Arc<NamespaceRecord>>,
     namespace_labels: FastMap<NameHash, HashedLabels>,
+    namespace_uids: FastMap<NameHash, NameHash>,
+    /// Whether any Service or Namespace has had a UID.
+    has_uids: AtomicBool,
     zoned_nodes: FastMap<NameHash, ZonedNode>,
     /// Sorted.
     node_addresses: ArcSwap<Vec<Address>>,
@@ -268,6 +271,24 @@ impl Cluster {
             .pin()
             .get(&NameHash::of(name))
             .cloned()
+    }
+
+    /// The hash of a Namespace's UID, if the Namespace exists and has one.
+    pub(crate) fn namespace_uid(&self, name: &str) -> Option<NameHash> {
+        let all = self.tables.namespace_uids.pin();
+        all.get(&NameHash::of(name)).copied()
+    }
+
+    /// False for files without UIDs.
+    pub(crate) fn has_uids(&self) -> bool {
+        self.tables.has_uids.load(Ordering::Acquire)
+    }
+
+    /// The writer calls this before it stores the object with this `uid`.
+    fn note_uid(&self, uid: &str) {
+        if !uid.is_empty() {
+            self.tables.has_uids.store(true, Ordering::Release);
+        }
     }
 
     /// Whether any Node is in this zone, including Nodes that do not count toward capacity.

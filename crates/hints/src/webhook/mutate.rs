@@ -3,6 +3,7 @@
 use super::answer::Answer;
 use super::decision_log::DecisionLogEntry;
 use super::review::{self, BadReview, Operation, Request};
+use super::stranger::{MISSING_UID, knows_slice};
 use super::warnings::warning;
 use super::{probe, trigger_time, weights};
 use crate::cluster::metadata::weights::StoredWeights;
@@ -27,7 +28,7 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
     let request = review::parse(body)?;
     let operation = request.operation();
     let Some(object) = request.slice() else {
-        return Ok(untouched(&request, "OtherKind"));
+        return Ok(untouched(&request, "OtherKind", &[]));
     };
     // Use the request's namespace, because the object may omit it.
     let service = slice::service_in(request.namespace(), object);
@@ -35,9 +36,15 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
         settings.inject_panic(service);
     }
 
+    let mut warnings = Vec::from_iter(probe::warning(&request, &settings.replica));
+    let cached = Snapshot::take(cluster, service.as_deref());
+    if !knows_slice(&request, cached.service().map(|it| &**it)) {
+        return Ok(untouched(&request, MISSING_UID, &warnings));
+    }
+
     let sent = SliceRecord::read(object);
     // The cache can lag behind the API server, so either version of the slice may have newer weights.
-    let mut snapshot = Snapshot::take(cluster, service.as_deref())
+    let mut snapshot = cached
         .with_weights(sent.weights.clone())
         .with_weights(request.stored().and_then(StoredWeights::read));
     let stored = StoredHints::of(object, request.stored());
@@ -59,8 +66,6 @@ pub fn mutate(body: &[u8], cluster: &Cluster, settings: &Settings) -> Result<Ans
         Mode::Observe | Mode::Off => None,
     };
 
-    let mut warnings = Vec::new();
-    warnings.extend(probe::warning(&request, &settings.replica));
     // Without a patch, as in mode `Observe`, the sent hints stay, so the warning would be false.
     if patch.is_some() && decision.differs(&sent) && is_manual_edit(&request, &sent, settings) {
         warnings.push(warning(REPLACED));
@@ -106,9 +111,9 @@ fn is_manual_edit(request: &Request<'_>, sent: &SliceRecord, settings: &Settings
 }
 
 /// Allows the write without a patch.
-fn untouched(request: &Request<'_>, reason: &'static str) -> Answer {
+fn untouched(request: &Request<'_>, reason: &'static str, warnings: &[String]) -> Answer {
     Answer {
-        body: review::allow(request, None, &[]),
+        body: review::allow(request, None, warnings),
         operation: request.operation(),
         decision: Verdict::Untouched.as_str(),
         reason,
@@ -122,6 +127,6 @@ pub fn allow_untouched(body: &[u8]) -> Option<Answer> {
     let request = review::parse(body).ok()?;
     Some(Answer {
         operation: Operation::Other,
-        ..untouched(&request, ReasonName::Panic.as_str())
+        ..untouched(&request, ReasonName::Panic.as_str(), &[])
     })
 }

@@ -32,6 +32,7 @@ pub struct SentSlice<'a> {
 #[derive(Debug, Default)]
 struct RawFields<'a> {
     managed_fields: Option<&'a str>,
+    owner_references: Option<&'a str>,
     endpoints: Vec<EndpointText<'a>>,
     /// Top-level members except metadata and endpoints.
     members: Vec<&'a str>,
@@ -75,6 +76,11 @@ impl<'a> SentSlice<'a> {
         self.raw.managed_fields
     }
 
+    /// The JSON of `metadata.ownerReferences`. Few reviews need it parsed.
+    pub(super) fn owner_references(&self) -> Option<&'a str> {
+        self.raw.owner_references
+    }
+
     fn endpoints(&self) -> &[Loose<Endpoint<Text<'a>>>] {
         self.slice
             .get()
@@ -88,10 +94,12 @@ fn metadata<'a>(
 ) -> Result<Loose<Metadata<Text<'a>>>> {
     // If `metadata` appears twice, the last one wins.
     raw.managed_fields = None;
+    raw.owner_references = None;
     record(reader, |reader, metadata: &mut Metadata<_>, key| {
         let start = reader.key_offset();
         match key {
             "managedFields" => raw.managed_fields = raw_value(reader)?,
+            "ownerReferences" => raw.owner_references = raw_value(reader)?,
             "annotations" => metadata.annotations = pairs(reader)?,
             "resourceVersion" => metadata.resource_version = text(reader)?,
             "name" => metadata.name = text(reader)?,

@@ -105,7 +105,7 @@ fn find_faults(
         return service::faults(request, texts, cluster, settings);
     }
     if let Some(texts) = request.core_json("Namespace") {
-        return namespace::faults(texts, cluster, settings);
+        return namespace::faults(request, texts, cluster, settings);
     }
     let slice = request.slice().ok_or(SkipReason("OtherKind"))?;
     slice::faults(request, slice, cluster, settings)

@@ -38,7 +38,8 @@ pub async fn create_services(env: &InstallEnv) {
         add_pods(env, "left", node, count).await;
     }
     add_pods(env, "few", "node-a", 1).await;
-    env.create(&slice(BY_HAND, "by-hand", &uneven(), &[])).await;
+    env.create_slice(&slice(BY_HAND, "by-hand", &uneven(), &[]))
+        .await;
 }
 
 pub async fn add_pods(env: &InstallEnv, app: &str, node: &str, count: usize) {

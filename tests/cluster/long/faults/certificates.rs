@@ -76,7 +76,7 @@ pub async fn configuration_deleted(env: &CertEnv) -> FaultRow {
     rig.may_fail_open = true;
     rig.is_stale = |excess| excess.service == SERVICE;
     env.apply_service(SERVICE).await;
-    env.create(&slice(SERVICE, 0, [4; 3])).await;
+    env.create_slice(&slice(SERVICE, 0, [4; 3])).await;
     delete_all(env.mutating()).await;
     sleep(FAULT / 2).await;
     // A client removes two endpoints and keeps the other hints.

@@ -18,7 +18,7 @@ pub async fn nodes_flapping(env: &CertEnv) -> FaultRow {
     let rig = Rig::start(env).await;
     // Only the leader can update this Service.
     env.apply_service("idle").await;
-    env.create(&slice("idle", 0, [6; 3])).await;
+    env.create_slice(&slice("idle", 0, [6; 3])).await;
     for zone in &ZONES[..2] {
         rig.add_node(&format!("flapping-{zone}"), zone, readiness(false))
             .await;
@@ -61,7 +61,7 @@ pub async fn slice_deleted(env: &CertEnv) -> FaultRow {
     for service in &services {
         env.apply_service(service).await;
         for (index, shape) in [[7, 1, 1], [0, 6, 6]].into_iter().enumerate() {
-            env.create(&slice(service, index, shape)).await;
+            env.create_slice(&slice(service, index, shape)).await;
         }
     }
     for (service, before) in services.iter().zip(0..) {

@@ -35,7 +35,7 @@ pub async fn leader_lost_in_isolation(env: &CertEnv) -> FaultRow {
     // Each replica notices the expiry by itself.
     rig.is_stale = |excess| excess.lag.is_some_and(|lag| lag < RECONNECT);
     env.apply_service("idle").await;
-    env.create(&slice("idle", 0, [2, 2, 5])).await;
+    env.create_slice(&slice("idle", 0, [2, 2, 5])).await;
     idle_serves(&rig, [3; 3]).await;
 
     let until = isolate(&rig).await;

@@ -120,7 +120,7 @@ impl<'e> Rig<'e> {
         for zone in ZONES {
             rig.add_node(zone, zone, json!({})).await;
         }
-        env.create(&slice("canary", 0, [3; 3])).await;
+        env.create_slice(&slice("canary", 0, [3; 3])).await;
         for replica in &rig.replicas {
             rig.launch(replica);
             replica.until_ready().await;

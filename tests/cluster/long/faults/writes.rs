@@ -80,7 +80,7 @@ impl SliceWriter {
             let object = objects::service(service, &[objects::no_selector(), objects::mode(mode)]);
             env.create(&object).await;
             for index in 0..slices {
-                env.create(&slice(service, index, [3; 3])).await;
+                env.create_slice(&slice(service, index, [3; 3])).await;
             }
             let (writer, stop) = (self.clone(), stop.clone());
             tasks.spawn(async move {

@@ -246,7 +246,6 @@ fn namespace(dice: &mut Dice) -> Value {
 pub fn service(dice: &mut Dice) -> Value {
     let mut service = builders::service("web")
         .without("/apiVersion")
-        .with("/metadata/uid", "u-web")
         .annotations(&annotations(dice, 7))
         .with("/spec/ports", json!([{"name": "http", "port": 80}]));
     if dice.one_in(5) {

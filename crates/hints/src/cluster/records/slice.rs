@@ -286,6 +286,8 @@ pub struct SliceRecord {
     pub labels: HashedLabels,
     /// The controller that writes the slice.
     pub manager: Manager,
+    /// The hash of the UID, which a slice in a file may lack.
+    pub uid: Option<NameHash>,
     /// The hash of the resourceVersion, used to detect writes.
     pub version: NameHash,
     /// The annotation `zonewise.dev/weights`, if it is valid.
@@ -316,6 +318,7 @@ impl SliceRecord {
             endpoints: endpoints.map(read_endpoint).collect(),
             labels: HashedLabels::read(metadata.and_then(|m| m.labels.get())),
             manager: Manager::read(metadata.and_then(|m| m.label(MANAGED_BY_LABEL))),
+            uid: NameHash::of_present(metadata.and_then(|m| m.uid.text())),
             version: NameHash::of(version.unwrap_or_default()),
             weights: StoredWeights::read(wire),
             node_hints: read_node_hints(wire),
@@ -332,6 +335,7 @@ impl SliceRecord {
             port_numbers: Arc::default(),
             endpoints: Box::default(),
             labels: HashedLabels::default(),
+            uid: None,
             version: NameHash::of(""),
             manager: Manager::default(),
             weights: None,

@@ -1,5 +1,6 @@
 //! The signs that a Service's traffic does not pass kube-proxy, and so follows no hints.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Cluster, ServiceState};
@@ -75,22 +76,18 @@ impl Cluster {
     /// The first headless Service in the same namespace that shares a pod. Clients can reach the pods through its DNS name.
     fn headless_twin(&self, key: &str, state: &ServiceState) -> Option<Arc<str>> {
         let headless = self.tables.headless.pin();
-        let candidates = headless.get(&NameHash::of(split(key).0))?;
-        let pods = state.sorted_pods();
-        for name in candidates {
-            // A headless Service that only exposes metrics says nothing about the clients.
-            if **name != *key
-                && let Some(other) = self.service(name)
-                && other.has_any(&pods)
-                && !other.has_only_metrics()
-            {
-                return Some(name.clone());
-            }
+        if headless.is_empty() {
+            return None;
         }
-        None
+        let namespace = NameHash::of(split(key).0);
+        let twins = state.pods().filter_map(|pod| {
+            let names = headless.get(&(namespace, pod))?;
+            names.iter().find(|name| ***name != *key)
+        });
+        twins.min().cloned()
     }
 
-    /// Lists the Service `name` under its namespace if it is headless. Returns whether other Services may have gained or
+    /// Lists the Service `name` under each of its pods if it is headless. Returns whether other Services may have gained or
     /// lost a twin. While pods are replaced one by one, none does.
     pub(super) fn index_headless(
         &self,
@@ -98,35 +95,35 @@ impl Cluster {
         before: &ServiceState,
         after: &ServiceState,
     ) -> bool {
-        if !before.is_headless() && !after.is_headless() {
+        let [before, after] = [before, after].map(ServiceState::pods_behind_dns);
+        if before == after {
             return false;
         }
-        if before.is_headless() && after.is_headless() {
-            let keeps_a_pod = after.has_any(&before.sorted_pods());
-            return !keeps_a_pod || before.has_only_metrics() != after.has_only_metrics();
-        }
-
-        // The Service became headless or stopped being so. It is in the list exactly if it was headless before.
         let headless = self.tables.headless.pin();
         let namespace = NameHash::of(split(name).0);
-        let mut names = headless.get(&namespace).cloned().unwrap_or_default();
-        match names.binary_search(name) {
-            Ok(index) => {
-                names.remove(index);
+        for pod in before.symmetric_difference(&after) {
+            // The Service is in the pod's list exactly if it had that pod before.
+            let key = (namespace, *pod);
+            let mut names = headless.get(&key).cloned().unwrap_or_default();
+            match names.binary_search(name) {
+                Ok(index) => {
+                    names.remove(index);
+                }
+                Err(index) => names.insert(index, name.clone()),
             }
-            Err(index) => names.insert(index, name.clone()),
+            if names.is_empty() {
+                headless.remove(&key);
+            } else {
+                names.shrink_to_fit();
+                headless.insert(key, names);
+            }
         }
-        if names.is_empty() {
-            headless.remove(&namespace);
-        } else {
-            headless.insert(namespace, names);
-        }
-        true
+        before.is_disjoint(&after)
     }
 }
 
 /// Identifies the pod behind an endpoint.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Pod {
     Named(PodId),
     /// Pods on the host network share an address, so it counts only for an endpoint that names no pod.
@@ -134,9 +131,14 @@ pub(super) enum Pod {
 }
 
 impl ServiceState {
-    fn is_headless(&self) -> bool {
+    /// The pods of a headless Service. One that only exposes metrics says nothing about the clients.
+    fn pods_behind_dns(&self) -> BTreeSet<Pod> {
         let service = self.service.as_ref();
-        service.is_some_and(|service| service.hints_unused == Some(HintsUnused::Headless))
+        let is_headless = service.is_some_and(|it| it.hints_unused == Some(HintsUnused::Headless));
+        if !is_headless || self.has_only_metrics() {
+            return BTreeSet::new();
+        }
+        self.pods().collect()
     }
 
     fn pods(&self) -> impl Iterator<Item = Pod> {

@@ -18,11 +18,14 @@ use crate::decide::policy::Policy;
 use crate::decide::policy::pick::can_be_skipped;
 use crate::planner::reason::{Reason, ReasonName};
 use crate::settings::{Mode, Settings};
+use crate::webhook::review::Request;
+use crate::webhook::stranger::knows_namespace;
 use crate::words;
 
 /// Validates a Namespace, given its new and stored JSON. It may have thousands of Services, so
 /// only those that borrow pods are planned.
 pub(super) fn faults(
+    request: &Request<'_>,
     [object, stored]: [&str; 2],
     cluster: &Cluster,
     settings: &Settings,
@@ -40,8 +43,9 @@ pub(super) fn faults(
     let mut handover = Vec::new();
     let mut rewrites = None;
     let mut spread = None;
-    if let Some(stored) = &stored {
-        let name = object.full_name();
+    let name = object.full_name();
+    let is_known = knows_namespace(request, cluster, &name);
+    if is_known && let Some(stored) = &stored {
         let old = NamespaceRecord::read(stored);
         handover = handover::of_namespace([&object, stored], cluster, settings);
         rewrites = too_many_rewrites(&name, [&record, &old], cluster, settings);
@@ -64,12 +68,11 @@ pub(super) fn faults(
         let errors = errors.chain(error);
         let mut faults = annotation_faults(errors, misplaced_on_own_namespace, written);
         faults.extend(isolation::without_effect(&requested, cluster));
-        let (earlier, _) = valid_isolations(stored);
-        faults.extend(handover::of_isolation(
-            [&requested, &earlier],
-            cluster,
-            settings,
-        ));
+        if is_known {
+            let (earlier, _) = valid_isolations(stored);
+            let versions = [&requested, &earlier];
+            faults.extend(handover::of_isolation(versions, cluster, settings));
+        }
         faults
     } else {
         annotation_faults(errors, misplaced_on_namespace, written)

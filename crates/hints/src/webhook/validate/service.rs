@@ -1,5 +1,7 @@
 //! Validates the annotations of a Service, and warns if it would get no hints.
 
+use std::sync::Arc;
+
 use super::annotations::{
     annotation_faults, overridden_heuristic, padded_mode, short, unusable, value,
 };
@@ -21,6 +23,7 @@ use crate::decide::{Decision, Snapshot, Verdict};
 use crate::planner::reason::{Reason, ReasonName, Skip};
 use crate::settings::Settings;
 use crate::webhook::review::Request;
+use crate::webhook::stranger::knows_service;
 
 /// Validates a Service, given its new and stored JSON.
 pub(super) fn faults(
@@ -33,6 +36,12 @@ pub(super) fn faults(
     let object = read(object).ok_or(SkipReason(ReasonName::UnreadableObject.as_str()))?;
     let stored = read(stored);
     let name = request.object_name();
+    let is_known = knows_service(request, cluster, &name);
+    let cluster = if is_known {
+        cluster
+    } else {
+        &as_stranger_sees(cluster, request.namespace(), &name)
+    };
     let snapshot = Snapshot::take(cluster, Some(&name));
 
     let record = ServiceRecord::read(&object);
@@ -61,9 +70,13 @@ pub(super) fn faults(
         faults.extend(caller_faults(&counts, &name));
     }
 
+    let policy = Policy::of(&snapshot, &name, settings);
+    // The other warnings could be false, if the Namespace opts the Service in.
+    if !is_known && policy.source.is_none() && record.hints_unused.is_none() {
+        return Ok(faults);
+    }
     let opts_in = has_own_annotations(&record, object.metadata());
     faults.extend(unused_spread(&snapshot, &name, settings));
-    let policy = Policy::of(&snapshot, &name, settings);
     let cover = policy.cover;
     faults.extend(without_safety_net(&snapshot, cover));
     if opts_in {
@@ -81,6 +94,13 @@ pub(super) fn faults(
         }
     }
     Ok(faults)
+}
+
+/// The `cluster` without the Service `name`, and without the annotations of its Namespace.
+fn as_stranger_sees(cluster: &Cluster, namespace: &str, name: &str) -> Cluster {
+    cluster
+        .assuming([(name.into(), Arc::default())])
+        .assuming_namespaces([(namespace.into(), Arc::default())])
 }
 
 /// Warns about what a write to a Service in mode `Off` ends, or can't achieve.

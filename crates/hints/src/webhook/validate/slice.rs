@@ -13,6 +13,7 @@ use crate::decide::policy::effective::params_for;
 use crate::planner::reason::ReasonName;
 use crate::settings::Settings;
 use crate::webhook::review::{Operation, Request};
+use crate::webhook::stranger::{MISSING_UID, knows_slice};
 use crate::words;
 
 /// Validates a slice if its Service is opted in.
@@ -25,6 +26,9 @@ pub(super) fn faults(
     let not_opted_in = SkipReason(ReasonName::NotOptedIn.as_str());
     let service = slice::service_in(request.namespace(), object).ok_or(not_opted_in)?;
     let cached = Snapshot::take(cluster, Some(&service));
+    if !knows_slice(request, cached.service().map(|it| &**it)) {
+        return Err(SkipReason(MISSING_UID));
+    }
     check_applies(&cached, &service, settings)?;
     // The cache can lag behind the API server, so either version of the slice may have newer weights.
     let snapshot = cached

@@ -16,6 +16,7 @@ impl Writer {
         let name = wire.full_name();
         self.report_malformed(Resource::Namespaces, &name, wire.malformed_field());
         self.namespaces.insert(name.as_str().into(), ());
+        self.set_namespace_uid(&name, wire.metadata().and_then(|it| it.uid.text()));
         self.update_namespace(&name, NamespaceRecord::read(wire));
         if self.is_own_namespace(&name) {
             let (isolation, error) = valid_isolations(wire.metadata());
@@ -38,9 +39,19 @@ impl Writer {
         let labels = &self.cluster.tables.namespace_labels;
         labels.pin().remove(&NameHash::of(name));
         self.update_namespace(name, NamespaceRecord::default());
+        self.set_namespace_uid(name, None);
         if self.is_own_namespace(name) {
             self.request_isolation(Isolation::default(), None);
         }
+    }
+
+    fn set_namespace_uid(&self, name: &str, uid: Option<&str>) {
+        self.cluster.note_uid(uid.unwrap_or_default());
+        let all = self.cluster.tables.namespace_uids.pin();
+        match NameHash::of_present(uid) {
+            Some(uid) => all.insert(NameHash::of(name), uid),
+            None => all.remove(&NameHash::of(name)),
+        };
     }
 
     fn update_namespace(&mut self, name: &str, record: NamespaceRecord) {

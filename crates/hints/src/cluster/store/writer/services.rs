@@ -17,6 +17,7 @@ impl Writer {
     /// Caches a Service. Subscribers hear of it only if more than its labels changed.
     pub fn store_service(&mut self, update: ServiceUpdate) {
         let name = self.cluster.shared_name(&update.name);
+        self.cluster.note_uid(&update.uid);
         let mut record = update.record;
         self.service_records.share(&mut record);
         let mut facts = update.facts;
