@@ -3,6 +3,7 @@
 mod actions;
 mod advisor;
 mod bypass;
+mod cilium_mesh;
 mod fargate;
 mod grpc;
 mod input;

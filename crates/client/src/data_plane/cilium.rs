@@ -156,6 +156,11 @@ fn balances_by_packet(data: &Value) -> bool {
     !has_socket_balancer || is_on("bpf-lb-sock-hostns-only")
 }
 
+/// Cilium then also serves every route whose parent is a Service.
+fn has_gateway_api(data: &Value) -> bool {
+    is_true(text(&data["enable-gateway-api"]).as_deref())
+}
+
 /// Old versions say `strict` for that.
 fn replaces_kube_proxy(data: &Value) -> bool {
     let value = &data["kube-proxy-replacement"];
@@ -212,6 +217,7 @@ impl Cilium<'_> {
             matches!(&config, Ok(Some(config)) if balances_by_packet(&config["data"]));
         let serves_node_ports =
             matches!(&config, Ok(Some(config)) if replaces_kube_proxy(&config["data"]));
+        let has_mesh = matches!(&config, Ok(Some(config)) if has_gateway_api(&config["data"]));
         // Without its settings, Cilium may have the default, which is to balance by packet.
         let mut broken_connections = BrokenConnections::All;
         if matches!(config, Ok(Some(_))) && !is_by_packet {
@@ -225,6 +231,7 @@ impl Cilium<'_> {
             Err(unknown) => Guess::new(unknown).with_unread(unread),
         };
         guess.broken_connections = broken_connections;
+        guess.has_cilium_mesh = has_mesh;
         let may_follow_hints = guess.ignoring != IgnoringNodes::All;
         if may_follow_hints && is_by_packet {
             guess.finding = guess.finding.and(self.resets());

@@ -83,6 +83,7 @@ impl Detection {
             platform.refuses_unnamed_zones = guess.refuses_unnamed_zones;
             platform.broken_connections = guess.broken_connections;
             platform.remedy_for_resets = guess.remedy_for_resets;
+            platform.has_cilium_mesh = guess.has_cilium_mesh;
         } else if self.unread().is_some() {
             platform.broken_connections = BrokenConnections::All;
         }

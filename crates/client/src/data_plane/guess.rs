@@ -23,6 +23,8 @@ pub struct Guess {
     pub broken_connections: BrokenConnections,
     /// How to end those breaks. `None` unless the objects that were read show them.
     pub remedy_for_resets: Option<&'static str>,
+    /// Whether Cilium's Envoy serves the routes whose parent is a Service.
+    pub has_cilium_mesh: bool,
     /// Whether the finding is about another program than kube-proxy.
     pub is_replacement: bool,
     /// Whether kube-proxy has a DaemonSet.

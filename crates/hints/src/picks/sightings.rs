@@ -66,9 +66,9 @@ impl Sightings {
             bypassed_pods: self.bypassed_pods.clone(),
         };
         let in_pods = self.pods.get(service).map(|it| ServiceSigns {
-            bypass: None,
             pods: it.signs.clone(),
             probes: it.probes.clone(),
+            ..ServiceSigns::default()
         });
         let endpoints = all_endpoints(slices);
         sources.with_routes(cluster, service, &endpoints, in_pods.unwrap_or_default())
@@ -140,9 +140,9 @@ fn pod_signs<'s>(
     all.sort_unstable();
     all.dedup();
     ServiceSigns {
-        bypass: None,
         pods: all,
         probes: SeenProbes::of(probes.into_iter()),
+        ..ServiceSigns::default()
     }
 }
 
@@ -196,8 +196,12 @@ impl<'a> SignSources<'a> {
         endpoints: &[&EndpointRecord],
         in_pods: ServiceSigns,
     ) -> ServiceSigns {
+        let (namespace, name) = split(service);
         let mut signs = ServiceSigns {
             bypass: self.route(cluster, service),
+            has_mesh_route: self
+                .proxied
+                .is_some_and(|it| it.has_mesh_route(namespace, name)),
             ..in_pods
         };
         if signs.bypass.is_some() {

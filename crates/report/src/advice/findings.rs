@@ -134,6 +134,7 @@ pub(crate) fn code_of(objection: &Objection) -> Option<&'static str> {
         Objection::Mesh(Mesh::Istio) => ISTIO_MESH,
         Objection::Mesh(Mesh::Kuma) => KUMA_MESH,
         Objection::Mesh(Mesh::Consul) => CONSUL_MESH,
+        Objection::Mesh(Mesh::Cilium) => CILIUM_MESH,
         Objection::Accelerator => ACCELERATOR,
         Objection::Bypass(Sign::PodTargets) => POD_TARGETS,
         Objection::Bypass(Sign::Route(_)) => ROUTE_BACKEND,
@@ -159,6 +160,7 @@ pub(super) const BOTH_POLICIES_LOCAL: &str = "BothPoliciesLocal";
 pub(super) const ISTIO_MESH: &str = "IstioMesh";
 pub(super) const KUMA_MESH: &str = "KumaMesh";
 pub(super) const CONSUL_MESH: &str = "ConsulMesh";
+pub(super) const CILIUM_MESH: &str = "CiliumMesh";
 pub(super) const ROUTE_BACKEND: &str = "RouteBackend";
 pub(super) const HEADLESS_TWIN: &str = "HeadlessTwin";
 pub(crate) const KAFKA: &str = "Kafka";
@@ -199,6 +201,7 @@ pub(super) static RULES: &[Rule] = {
     rule(Blocker, ISTIO_MESH, "Istio ignores hints", bypass::istio_mesh),
     rule(Blocker, KUMA_MESH, "Kuma ignores hints", |it| bypass::mesh(it, KUMA_MESH, "a Kuma")),
     rule(Blocker, CONSUL_MESH, "Consul ignores hints", |it| bypass::mesh(it, CONSUL_MESH, "a Consul")),
+    rule(Blocker, CILIUM_MESH, "Cilium's Envoy ignores hints", |it| bypass::mesh(it, CILIUM_MESH, "a Cilium")),
     rule(Blocker, ACCELERATOR, "an accelerator limits the pods, not their CPU", cpu::accelerator),
     rule(Blocker, BOTH_POLICIES_LOCAL, "both traffic policies are Local", bypass::both_policies_local),
     rule(Blocker, "PodsInCordonedZone", "pods still run in a cordoned zone", nodes::pods_in_cordoned_zone),

@@ -174,8 +174,15 @@ impl DoubtReport {
 
     /// Whether no usual client follows hints.
     fn leaves_no_client(&self) -> bool {
-        use findings::{BOTH_POLICIES_LOCAL, CONSUL_MESH, ISTIO_MESH, KUMA_MESH};
-        [BOTH_POLICIES_LOCAL, CONSUL_MESH, ISTIO_MESH, KUMA_MESH].contains(&&*self.kind)
+        use findings::{BOTH_POLICIES_LOCAL, CILIUM_MESH, CONSUL_MESH, ISTIO_MESH, KUMA_MESH};
+        [
+            BOTH_POLICIES_LOCAL,
+            CILIUM_MESH,
+            CONSUL_MESH,
+            ISTIO_MESH,
+            KUMA_MESH,
+        ]
+        .contains(&&*self.kind)
     }
 
     /// Whether something other than CPU may limit the pods.

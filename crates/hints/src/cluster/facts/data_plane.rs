@@ -31,8 +31,20 @@ pub struct Platform {
     pub broken_connections: BrokenConnections,
     /// How to end that, as a lowercase clause. `None` unless the data plane is known to break them.
     pub remedy_for_resets: Option<&'static str>,
+    /// Whether Cilium's Envoy serves the routes whose parent is a Service.
+    pub has_cilium_mesh: bool,
     /// Whether the objects come from files, which changes the remedy for missing data.
     pub is_from_files: bool,
+}
+
+impl Platform {
+    /// The remedy, if new hints are known to reset open connections to this Service.
+    pub fn resets(self, state: &ServiceState) -> Option<&'static str> {
+        if !self.broken_connections.affect(state) {
+            return None;
+        }
+        self.remedy_for_resets
+    }
 }
 
 /// The open TCP connections that a data plane breaks if their pod stops serving their zone.

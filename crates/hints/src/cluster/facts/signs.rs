@@ -26,6 +26,8 @@ use crate::words::printable;
 #[derive(Debug, Clone, Default)]
 pub struct ServiceSigns {
     pub bypass: Option<Bypass>,
+    /// Whether a route whose parent is a Service names it. Only a mesh uses such a route.
+    pub has_mesh_route: bool,
     /// One pod with a sign is enough, except for [`PodSign::NotAmbient`].
     pub pods: Vec<PodSign>,
     pub probes: SeenProbes,
@@ -46,6 +48,8 @@ pub struct ProxiedServices {
     references: BTreeMap<(String, String), BTreeSet<Reference>>,
     /// By their own namespace.
     grants: BTreeMap<String, BTreeSet<Grant>>,
+    /// The parents and the backends of the routes whose parent is a Service.
+    in_mesh: BTreeMap<(String, String), BTreeSet<&'static str>>,
     /// Without the grants, a reference from another namespace counts.
     pub knows_grants: bool,
     /// The Pods in files, which may have no metrics. The key has the namespace.
@@ -70,13 +74,13 @@ struct Reference {
     has_node_targets: bool,
 }
 
-/// Lets the routes of one kind and one namespace name a Service.
+/// Lets some routes name some Services. It has two lists, because their pairs can be millions.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Grant {
-    kind: String,
-    namespace: String,
+    /// The kind and the namespace of the routes.
+    from: BTreeSet<(String, String)>,
     /// `None` stands for every Service.
-    service: Option<String>,
+    to: BTreeSet<Option<String>>,
 }
 
 impl ProxiedServices {
@@ -92,12 +96,19 @@ impl ProxiedServices {
             proxy: Proxy::of(kind, route),
             has_node_targets: route["spec"]["targetType"] == "instance",
         };
+        let full_name = |(namespace, name): routes::Backend<'_>| {
+            let namespace = namespace.unwrap_or(&reference.namespace);
+            (namespace.to_owned(), name.to_owned())
+        };
+        for service in routes::in_mesh(route) {
+            let kinds = self.in_mesh.entry(full_name(service)).or_default();
+            kinds.insert(kind);
+        }
         if reference.proxy.takes_detour(route) || routes::is_only_in_mesh(route) {
             return;
         }
-        for (namespace, name) in routes::backends(route) {
-            let namespace = namespace.unwrap_or(&reference.namespace);
-            self.add((namespace.to_owned(), name.to_owned()), reference.clone());
+        for service in routes::backends(route) {
+            self.add(full_name(service), reference.clone());
         }
     }
 
@@ -111,19 +122,24 @@ impl ProxiedServices {
     fn add_grant(&mut self, grant: &Value) {
         self.knows_grants = true;
         let namespace = text(&grant["metadata"]["namespace"]);
+        let from = items(&grant["spec"]["from"]).map(|it| {
+            (
+                text(&it["kind"]).to_owned(),
+                text(&it["namespace"]).to_owned(),
+            )
+        });
+        let services = items(&grant["spec"]["to"]).filter(|it| it["kind"] == "Service");
+        let to = services.map(|it| it["name"].as_str().map(String::from));
         let own = self.grants.entry(namespace.to_owned()).or_default();
-        for to in items(&grant["spec"]["to"]).filter(|it| it["kind"] == "Service") {
-            own.extend(items(&grant["spec"]["from"]).map(|from| Grant {
-                kind: text(&from["kind"]).to_owned(),
-                namespace: text(&from["namespace"]).to_owned(),
-                service: to["name"].as_str().map(String::from),
-            }));
-        }
+        own.insert(Grant {
+            from: from.collect(),
+            to: to.collect(),
+        });
     }
 
     /// Whether no route names a Service.
     pub fn is_empty(&self) -> bool {
-        self.references.is_empty()
+        self.references.is_empty() && self.in_mesh.is_empty()
     }
 
     pub fn extend(&mut self, other: Self) {
@@ -132,6 +148,9 @@ impl ProxiedServices {
                 .entry(service)
                 .or_default()
                 .extend(references);
+        }
+        for (service, kinds) in other.in_mesh {
+            self.in_mesh.entry(service).or_default().extend(kinds);
         }
         for (namespace, grants) in other.grants {
             self.grants.entry(namespace).or_default().extend(grants);
@@ -144,6 +163,14 @@ impl ProxiedServices {
         for (service, references) in &earlier.references {
             for reference in references.iter().filter(|it| kinds.contains(&it.kind)) {
                 self.add(service.clone(), reference.clone());
+            }
+        }
+        for (service, routes) in &earlier.in_mesh {
+            for kind in routes.iter().filter(|it| kinds.contains(it)) {
+                self.in_mesh
+                    .entry(service.clone())
+                    .or_default()
+                    .insert(kind);
             }
         }
         if kinds.contains(&GRANT) {
@@ -167,11 +194,21 @@ impl ProxiedServices {
                 self.add(service.clone(), reference);
             }
         }
+        for (mut service, kinds) in std::mem::take(&mut self.in_mesh) {
+            fill(&mut service.0);
+            self.in_mesh.entry(service).or_default().extend(kinds);
+        }
         if let Some(grants) = self.grants.remove("") {
             let own = self.grants.entry(default.to_owned()).or_default();
             own.extend(grants);
         }
         self
+    }
+
+    /// Whether a route whose parent is a Service names this one.
+    pub fn has_mesh_route(&self, namespace: &str, name: &str) -> bool {
+        self.in_mesh
+            .contains_key(&(namespace.to_owned(), name.to_owned()))
     }
 
     /// The first route whose proxy may pick the pods of the Service with these `facts`.
@@ -200,12 +237,10 @@ impl ProxiedServices {
         {
             return true;
         }
+        let from = (route.kind.to_owned(), route.namespace.clone());
+        let to = Some(name.to_owned());
         let mut grants = self.grants.get(namespace).into_iter().flatten();
-        grants.any(|grant| {
-            grant.kind == route.kind
-                && grant.namespace == route.namespace
-                && grant.service.as_ref().is_none_or(|it| it == name)
-        })
+        grants.any(|it| it.from.contains(&from) && (it.to.contains(&None) || it.to.contains(&to)))
     }
 }
 

@@ -64,6 +64,7 @@ pub enum Mesh {
     Istio,
     Kuma,
     Consul,
+    Cilium,
 }
 
 impl Objection {
@@ -168,9 +169,7 @@ impl Suitability<'_> {
         if self.platform.refuses_unnamed_zones && self.lacks_a_zone() {
             all.push(Objection::RefusedZone);
         }
-        if self.platform.broken_connections.affect(self.state) {
-            all.extend(self.platform.remedy_for_resets.map(Objection::Resets));
-        }
+        all.extend(self.platform.resets(self.state).map(Objection::Resets));
         if self.has_unknown_protocol() {
             all.push(Objection::UnknownProtocol);
         }
@@ -202,6 +201,10 @@ impl Suitability<'_> {
             Some(Mesh::Kuma)
         } else if self.has(PodSign::ConsulProxy) {
             Some(Mesh::Consul)
+        } else if self.state.facts.asks_for_envoy
+            || (self.signs.has_mesh_route && self.platform.has_cilium_mesh)
+        {
+            Some(Mesh::Cilium)
         } else {
             None
         }

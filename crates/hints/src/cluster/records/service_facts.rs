@@ -29,6 +29,8 @@ pub struct ServiceFacts {
     /// Whether a load balancer sends to the pods' addresses.
     pub has_pod_targets: bool,
     pub has_node_port: bool,
+    /// Whether it asks Cilium to send its traffic through Envoy.
+    pub asks_for_envoy: bool,
     /// Whether `trafficDistribution` has a value, even one that zonewise does not know.
     pub has_distribution: bool,
     /// Unlike zonewise, some data planes know only this older name of `PreferSameZone`.
@@ -90,6 +92,7 @@ impl ServiceFacts {
             follows_hints: wire.metadata().is_some_and(follows_hints),
             has_pod_targets: wire.metadata().is_some_and(|it| has_pod_targets(it, class)),
             has_node_port: spec.is_some_and(has_node_port),
+            asks_for_envoy: wire.metadata().is_some_and(asks_for_envoy),
             has_distribution: distribution.is_some_and(|it| !it.is_empty()),
             says_prefer_close: distribution == Some("PreferClose"),
             annotations: wire.metadata().map_or_default(changeable),
@@ -209,6 +212,10 @@ fn changeable(metadata: &Metadata<Box<str>>) -> Vec<(&'static str, Box<str>)> {
 fn is_service(owner: &Loose<OwnerReference<Box<str>>>) -> bool {
     let owner = owner.get();
     owner.is_some_and(|it| (it.api_version.text(), it.kind.text()) == (Some("v1"), Some("Service")))
+}
+
+fn asks_for_envoy(metadata: &Metadata<Box<str>>) -> bool {
+    metadata.annotation("service.cilium.io/lb-l7") == Some("enabled")
 }
 
 fn detours(metadata: &Metadata<Box<str>>) -> Vec<&'static str> {

@@ -1,10 +1,10 @@
 //! Busy pods get the spread under every heuristic. Only Overlap can plan a spread, so it stands in
 //! for the others while the load loop has one stored.
 //!
-//! The loop narrows that spread in its usual safe steps. The last one brings the Service's own
+//! The loop narrows that spread as under the safety net. The last step brings the Service's own
 //! heuristic back, so it is taken only if that plan is safe at the measured load.
 //!
-//! Example: Auto leaves two pods to a zone that needs four. The spread narrows from 100 to 50 %,
+//! Example: Auto leaves two pods to a zone that needs four. The spread narrows from 100 to 65 %,
 //! and stays there until the load falls or the zone has more pods.
 
 use super::params::PlanParams;

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::routes::is_of_gateway_api;
 use crate::cluster::parse::value::text;
-use crate::cluster::records::detours::{ALB, DETOURS, KONG, Owner};
+use crate::cluster::records::detours::{ALB, DETOURS, KONG, Owner, TRAEFIK_GATEWAY};
 
 /// An Ingress class can have any name, but most contain one of these words.
 #[rustfmt::skip]
@@ -19,15 +19,16 @@ pub(super) enum Proxy {
     /// An Ingress whose class names none of the [`CONTROLLERS`].
     Any,
     Named(&'static str),
+    /// A route of the Gateway API, which does not show its controller.
+    Gateway,
     /// No detour applies.
     Other,
 }
 
 impl Proxy {
     pub fn of(kind: &str, route: &Value) -> Self {
-        // Of the gateways, only Kong reads one of the annotations.
         if is_of_gateway_api(kind) {
-            return Self::Named(KONG);
+            return Self::Gateway;
         }
         let annotations = &route["metadata"]["annotations"];
         if kind != "Ingress" || annotations["alb.ingress.kubernetes.io/target-type"] == "ip" {
@@ -42,7 +43,8 @@ impl Proxy {
 
     pub fn may_be(self, controller: &str) -> bool {
         match self {
-            Self::Any => true,
+            Self::Any => CONTROLLERS.contains(&controller),
+            Self::Gateway => [KONG, TRAEFIK_GATEWAY].contains(&controller),
             Self::Named(name) => name == controller,
             Self::Other => false,
         }

@@ -41,7 +41,7 @@ pub const ROUTES: [(&str, &str, &str); 22] = [
 ];
 
 /// A Service's namespace, unless it is that of the route, and its name.
-type Backend<'a> = (Option<&'a str>, &'a str);
+pub(super) type Backend<'a> = (Option<&'a str>, &'a str);
 
 pub(super) fn is_of_gateway_api(kind: &str) -> bool {
     let mut all = ROUTES.iter();
@@ -49,10 +49,24 @@ pub(super) fn is_of_gateway_api(kind: &str) -> bool {
 }
 
 /// Whether the parents of the `route` are all Services. Only a mesh uses such a route, and the
-/// pods show whether that mesh ignores hints.
+/// pods or the data plane show whether that mesh ignores hints.
 pub(super) fn is_only_in_mesh(route: &Value) -> bool {
     let mut parents = items(&route["spec"]["parentRefs"]);
     parents.len() > 0 && parents.all(|it| it["kind"] == "Service")
+}
+
+/// The Services among the parents of the `route`, and its backends if there are any.
+pub(super) fn in_mesh(route: &Value) -> Vec<Backend<'_>> {
+    let mut services = Vec::new();
+    for parent in items(&route["spec"]["parentRefs"]) {
+        if parent["kind"] == "Service" {
+            services.push((parent["namespace"].as_str(), text(&parent["name"])));
+        }
+    }
+    if !services.is_empty() {
+        services.extend(backends(route));
+    }
+    services
 }
 
 /// The Services that the `route` sends to, except those that it reaches through a cluster IP.

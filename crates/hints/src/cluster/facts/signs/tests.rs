@@ -163,6 +163,25 @@ fn a_service_can_ask_its_own_controller_for_the_cluster_ip() {
 }
 
 #[test]
+fn traefik_has_one_annotation_for_gateways_and_another_for_ingresses() {
+    let route = json!({"spec": {"rules": [{"backendRefs": [{"name": "a"}]}]}});
+    let site = ingress("edge", &json!({}));
+    for (key, expected) in [
+        ("traefik.io/service.nativelb", [false, true]),
+        (
+            "traefik.ingress.kubernetes.io/service.nativelb",
+            [true, false],
+        ),
+    ] {
+        let service = json!({"metadata": {"annotations": {key: "true"}}});
+        let facts = ServiceFacts::read(&serde_json::from_value(service).unwrap());
+        let is_bypassed = |object| read(&[object]).bypass("shop", "a", &facts).is_some();
+        let found = [("HTTPRoute", &route), ("Ingress", &site)].map(is_bypassed);
+        assert_eq!(found, expected, "{key}");
+    }
+}
+
+#[test]
 fn the_binding_of_an_alb_shows_its_targets() {
     for (class, targets, count) in [
         ("alb", "instance", 0),
@@ -239,6 +258,23 @@ fn a_route_from_another_namespace_needs_a_grant_if_grants_are_known() {
         let found = bypassed(&[("HTTPRoute", &route), (GRANT, &grant)]);
         assert_eq!(found.len(), count, "{grant}");
     }
+}
+
+#[test]
+fn a_grant_with_long_lists_stores_no_pairs() {
+    let from = (0..3000).map(|it| json!({"kind": "HTTPRoute", "namespace": format!("n{it}")}));
+    let to = (0..3000).map(|it| json!({"kind": "Service", "name": format!("s{it}")}));
+    let grant = json!({"spec": {"from": Value::from_iter(from), "to": Value::from_iter(to)}});
+    let backends = ["s2999", "s3000"].map(|name| json!({"name": name, "namespace": "shop"}));
+    let spec = json!({"rules": [{"backendRefs": backends}]});
+    let route = json!({"metadata": {"namespace": "n7"}, "spec": spec});
+    let objects = [(GRANT, &grant), ("HTTPRoute", &route)];
+    assert_eq!(bypassed(&objects), ["shop/s2999"]);
+    let all = read(&objects);
+    let sizes = all.grants["shop"]
+        .iter()
+        .map(|it| it.from.len() + it.to.len());
+    assert_eq!(sizes.sum::<usize>(), 6000);
 }
 
 #[test]
