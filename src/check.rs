@@ -257,11 +257,6 @@ async fn add_remaining(
     let ignored = &cluster.ignored_slice_managers;
     let is_measured = options.test_pod.is_some();
     let guess = guess(Source::Cluster(client), async || kubelet).await;
-    if let Ok(guess) = &guess
-        && let Some((_, net)) = checks.iter_mut().find(|(name, _)| *name == "safety-net")
-    {
-        *net = net_state::with_resets(net.clone(), guess, &cluster.covered, &opt_ins).await;
-    }
     let mut data_plane = data_plane::check(guess, &groups, &opt_ins, ignored, is_measured).await;
     if !is_measured {
         data_plane = data_plane::as_guess(data_plane);

@@ -139,6 +139,7 @@ impl ClusterState {
         }
         let detection = Detection::of_cluster(client, async || kubelets.first().copied()).await;
         surveyor.data_plane = detection.data_plane();
+        surveyor.platform = detection.platform(kubelets.first().copied(), false);
         let fallbacks = surveyor
             .fallbacks(client, &writer.cluster().service_names())
             .await;

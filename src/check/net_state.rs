@@ -1,13 +1,7 @@
 //! Checks that the safety net protects the Services that it covers.
 
-use zonewise_client::data_plane::Guess;
-use zonewise_client::docs::doc_url;
-use zonewise_client::finding::{Finding, Status, ok, warning};
-use zonewise_hints::cluster::store::ServiceState;
+use zonewise_client::finding::{Finding, ok, warning};
 use zonewise_report::{NetReports, NetState};
-
-use super::opt_ins::OptIns;
-use super::report::count_and_list;
 
 /// `None` if no Service is covered, unless the net `is_on` for the whole cluster.
 pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
@@ -34,45 +28,4 @@ pub(super) fn check(nets: &NetReports, is_on: bool) -> Option<Finding> {
     let message = format!("{message}; the first unprotected one is {first}. {why}");
     let services = unprotected().map(|(name, _)| name.clone()).collect();
     Some(warning(message, remedy).for_services(services))
-}
-
-/// Adds to the `finding` which `covered` Services lose connections when a borrowing ends.
-pub(super) async fn with_resets(
-    finding: Finding,
-    guess: &Guess,
-    covered: &NetReports,
-    opt_ins: &OptIns,
-) -> Finding {
-    let Some(remedy) = guess.remedy_for_resets else {
-        return finding;
-    };
-    let is_reset = |state: &ServiceState| guess.broken_connections.affect(state);
-    let mut services = match opt_ins.matching(is_reset).await {
-        Ok(services) => services,
-        Err(error) => return finding.lacking("the Services", Some(error)),
-    };
-    services.retain(|name| covered.get(name).is_some());
-    if services.is_empty() {
-        return finding;
-    }
-    let mut resets = warning(
-        format!(
-            "when a borrowing ends, the data plane resets the open connections to the borrowed \
-             pods of {}",
-            count_and_list(&services)
-        ),
-        format!(
-            "{remedy}; or exclude each Service whose clients do not retry, with the annotation \
-             zonewise.dev/safety-net=false: {}",
-            doc_url!("safety-net.md#exclude")
-        ),
-    );
-    // `and` would drop the message of a finding that is ok.
-    if finding.status == Status::Ok {
-        resets.message = format!("{}; {}", finding.message, resets.message);
-    }
-    let mut finding = finding.and(resets);
-    services.retain(|name| !finding.services.contains(name));
-    finding.services.extend(services);
-    finding
 }

@@ -2,6 +2,7 @@
 //! load follows the hints. Nothing here changes a weight.
 
 pub(super) mod baseline;
+mod bursts;
 pub(super) mod busy;
 pub(crate) mod flapping;
 mod full_pods;

@@ -1,7 +1,8 @@
 //! The load loop of one Service: all that the leader remembers about it.
 //!
 //! A Service is in one of two modes, `opt_in` or `net`. Each has its own state, and its own order
-//! of rules. `shared` has the state of both, and `help` what can't wait for a window.
+//! of rules. The `relief` of Auto and PreferZone uses the mode `net`.
+//! `shared` has the state of both, and `help` what can't wait for a window.
 //!
 //! A new leader keeps the stored weights and spreads, but forgets pauses and relapses.
 
@@ -66,10 +67,10 @@ enum ModeMemory {
 
 impl ModeMemory {
     fn new(service: &CachedService<'_>, window: usize) -> Self {
-        match service.net {
-            Some(_) => Self::Net(NetMemory::new(window)),
-            None => Self::OptIn(Box::new(OptInMemory::new(service, window))),
+        if service.has_net_rules() {
+            return Self::Net(NetMemory::new(window));
         }
+        Self::OptIn(Box::new(OptInMemory::new(service, window)))
     }
 }
 
@@ -178,11 +179,16 @@ impl Learner {
 
     /// A reading between two windows. It counts toward no rule that needs several windows.
     pub(super) fn glance(&mut self, reading: Reading<'_>) -> Option<WeightsUpdate> {
-        let service = reading.service;
         // The next window adopts other annotations.
-        if service.config_hash() != Some(self.config_hash) {
+        if reading.service.config_hash() != Some(self.config_hash) {
             return None;
         }
+        self.react(reading)
+    }
+
+    /// The change that can't wait for a window, if any.
+    fn react(&mut self, reading: Reading<'_>) -> Option<WeightsUpdate> {
+        let service = reading.service;
         self.follow_mode(reading);
         let shared = &mut self.shared;
         // Zones or callers may have changed since the last window.
@@ -200,7 +206,7 @@ impl Learner {
     /// The waits of a new mode begin now, as they do for a new leader.
     fn follow_mode(&mut self, reading: Reading<'_>) {
         let service = reading.service;
-        if service.net.is_some() != matches!(self.mode, ModeMemory::Net(_)) {
+        if service.has_net_rules() != matches!(self.mode, ModeMemory::Net(_)) {
             self.mode = ModeMemory::new(service, reading.window);
         }
     }

@@ -100,7 +100,7 @@ impl Tracker {
         self.window += 1;
         self.check_statement(&service, window);
         self.lift_false_statement(&mut service);
-        let shares = self.busy.observe(&service, &self.pods, window);
+        let shares = self.busy.observe(&service, &self.pods, window, length);
         self.lasting_pressure = self.busy.end_window(window);
 
         let pod_loads = self.pod_loads(&service);
@@ -169,7 +169,8 @@ impl Tracker {
         self.look(&service);
         self.lift_false_statement(&mut service);
         let window = self.window;
-        let shares = self.busy.observe(&service, &self.pods, window);
+        let length = self.window_length();
+        let shares = self.busy.observe(&service, &self.pods, window, length);
 
         let pod_loads = self.pod_loads(&service);
         let is_new = false;
@@ -301,7 +302,8 @@ impl Tracker {
 
     fn pod_loads<'a>(&self, service: &'a CachedService<'_>) -> Result<PodLoads<'a>, Silence> {
         let mut pod_loads = service.pod_loads(self.pods.steady_since, &self.pods)?;
-        if let Some(pod) = self.busy.pod_with_own_work() {
+        let busy = &self.busy;
+        for pod in busy.pod_with_own_work().into_iter().chain(busy.bursting) {
             pod_loads.leave_out(pod);
         }
         Ok(pod_loads)

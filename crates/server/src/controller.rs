@@ -26,6 +26,7 @@
 
 mod calls;
 pub mod certificates;
+pub(crate) mod data_plane;
 pub(crate) mod drift;
 pub mod evaluation;
 pub mod events;

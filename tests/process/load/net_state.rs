@@ -89,6 +89,36 @@ fn rescues(serve: &Serve) -> Vec<f64> {
 }
 
 #[tokio::test]
+async fn the_leader_stores_no_need_where_the_data_plane_resets_connections() {
+    let api = covered();
+    let env = json!([{"name": "FELIX_BPFENABLED", "value": "true"}]);
+    let container = json!({"name": "calico-node", "image": "node:v3.31.7", "env": env});
+    let calico = json!({
+        "metadata": {"name": "calico-node", "namespace": "kube-system"},
+        "spec": {"selector": {}, "template": {"spec": {"containers": [container]}}},
+    });
+    let list = json!({"metadata": {}, "items": [calico]});
+    api.calls().daemon_sets = Some(Fault::Answer(200, list.to_string()));
+    set_limit(&api, "300m");
+    report(&api, EVEN, "one");
+    let serve = start(&api, &FLAGS).await;
+    shows(
+        &serve,
+        "services",
+        "/services/0/safetyNet/reason",
+        json!("Resets"),
+    )
+    .await;
+    has_state(&serve, "Unprotected").await;
+    more_lists(&api, 3).await;
+    assert_eq!(weights(&api, "shop/web"), None);
+
+    api.calls().daemon_sets = None;
+    has_state(&serve, "Watching").await;
+    assert!(weights(&api, "shop/web").is_some());
+}
+
+#[tokio::test]
 async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timeline() {
     let (api, serve) = watching("300m", EVEN).await;
     assert_eq!(status(&serve, "services?neededHelp=true", "/total"), 0);

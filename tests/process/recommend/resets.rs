@@ -168,3 +168,24 @@ fn an_unseen_opt_in_gets_its_setting_only_where_that_resets_no_connections() {
         assert_eq!(change["annotations"][TOPOLOGY_MODE], mode, "{report}");
     }
 }
+
+#[test]
+fn a_covered_service_is_unprotected_where_connections_are_reset() {
+    let web = [loaded("shop/web")
+        .in_same_zone()
+        .annotated(SAFETY_NET, "true")];
+    let net = |data_plane: &[Value]| {
+        cluster(data_plane, &web).report("-f a")["services"][0]["safetyNet"].take()
+    };
+    let resetting = net(&cilium(&[]));
+    assert_eq!(
+        [&resetting["state"], &resetting["reason"]],
+        ["Unprotected", "Resets"]
+    );
+    assert!(
+        resetting["remedy"]
+            .to_string()
+            .contains("socketLB.enabled=true")
+    );
+    assert_eq!(net(&cilium(&["bpf-lb-sock"]))["reason"], Value::Null);
+}

@@ -7,15 +7,18 @@
 //! - a busy pod loses readiness;
 //! - one zone's pods keep losing and regaining readiness, at any load (`flapping.rs`); or
 //! - several pods of one zone lose readiness in a loaded Service. Full pods often fail their probes before a sample shows them.
+//!
+//! After a spread that relieved nobody, the first rule waits longer (`bursts.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Basis, Pressure, Utilization};
 use zonewise_hints::planner::counts::ROUNDING;
 
+use super::bursts::BurstWatch;
 use super::flapping::FlapWatch;
 use super::full_pods::FullPods;
 use super::fullness::{Assessment, ContainerId, PodUsage, SATURATED, assess};
@@ -71,6 +74,9 @@ pub(crate) struct BusyWatch {
     busy: Box<[BusyPod]>,
     spinning: Box<[ContainerId]>,
     suspect: Option<Suspect>,
+    bursts: Option<Box<BurstWatch>>,
+    /// The pod that is busy in the last reading, but probably only with a timer.
+    pub bursting: Option<PodId>,
     /// The last window in which pods could fill up.
     loaded_in: Option<usize>,
     /// A zone whose ready pods have no samples, and the window in which that began.
@@ -102,13 +108,11 @@ impl BusyWatch {
         service: &CachedService<'_>,
         history: &PodHistory,
         window: usize,
+        window_length: SignedDuration,
     ) -> BTreeMap<PodId, PodShares> {
         let ready = ready_pods(service, history);
         self.size.observe(service, settled(&ready), window);
-        let assessment = assess(service, history, &self.spinning, Some(&self.size));
-        if let Some(assessment) = &assessment {
-            self.note_spinning(assessment, window);
-        }
+        let assessment = self.assess(service, history, window, window_length);
         self.utilization = assessment.as_ref().map(|it| it.utilization);
         let full =
             self.full_pods
@@ -141,7 +145,8 @@ impl BusyWatch {
         }
 
         let fullness = self.utilization.and_then(|it| it.mean_fullness());
-        if !busy.is_empty() || fullness.is_some_and(|fullness| fullness > WATCHED) {
+        let has_busy_pod = !busy.is_empty() || self.bursting.is_some();
+        if has_busy_pod || fullness.is_some_and(|fullness| fullness > WATCHED) {
             self.loaded_in = Some(window);
         }
 
@@ -149,6 +154,10 @@ impl BusyWatch {
         self.cause_of_help = None;
         if self.is_beyond_chance(&busy) {
             self.cause_of_help = Some(ChangeCause::Busy);
+            if let [only] = &busy[..] {
+                let bursts = self.bursts.get_or_insert_default();
+                bursts.note_help(service, only.pod, window);
+            }
         } else if let Some(zone) = &self.flaps.zone {
             self.zone_to_help = service.snapshot.capacity().zone_number(NameHash::of(zone));
             self.cause_of_help = Some(ChangeCause::Flapping);
@@ -178,6 +187,29 @@ impl BusyWatch {
             self.silent = silent.map(|zone| (zone, window));
         }
         shares
+    }
+
+    /// Assesses a reading, in which the containers with work of their own are not busy.
+    fn assess<'a>(
+        &mut self,
+        service: &'a CachedService<'_>,
+        history: &PodHistory,
+        window: usize,
+        window_length: SignedDuration,
+    ) -> Option<Assessment<'a>> {
+        self.bursting = None;
+        let assessment = assess(service, history, &self.spinning, Some(&self.size))?;
+        self.note_spinning(&assessment, window);
+
+        self.bursts.take_if(|it| it.is_over(window));
+        if let Some(bursts) = &mut self.bursts
+            && let Some(burst) = bursts.observe(service, &assessment.busy, window, window_length)
+        {
+            self.bursting = Some(burst.0);
+            let spinning = [&self.spinning[..], &[burst]].concat();
+            return assess(service, history, &spinning, Some(&self.size));
+        }
+        Some(assessment)
     }
 
     /// A pod that stays full counts in the utilization. An unready one comes first, and then the

@@ -85,7 +85,7 @@ pub struct PodUsage<'a> {
 pub(crate) type ContainerId = (PodId, Option<NameHash>);
 
 impl PodUsage<'_> {
-    fn id(&self) -> ContainerId {
+    pub(super) fn id(&self) -> ContainerId {
         (self.pod, self.usage.container)
     }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use zonewise_hints::cluster::metadata::need::RESERVE;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::planner::counts::ROUNDING;
@@ -92,7 +92,7 @@ impl NamespaceLoad<'_> {
         let pods = PodHistory::default();
         let mut busy = BusyWatch::default();
         let (window, is_new) = (0, true);
-        let shares = busy.observe(&service, &pods, window);
+        let shares = busy.observe(&service, &pods, window, SignedDuration::ZERO);
         let pod_loads = service.pod_loads(since, &pods);
         let input = Reading::new(&service, window, &pod_loads, is_new, &busy, &pods);
         let mut meter = NetMeter::default();

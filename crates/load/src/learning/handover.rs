@@ -66,7 +66,8 @@ fn wanted_move(reading: Reading<'_>) -> Option<Move> {
     // Without any samples, Overlap could only spread the traffic.
     let has_samples = service.ready_pods() > 0 && !reading.lacks_samples();
     let is_unknown = has_samples && !reading.busy.is_warming_up(reading.pods);
-    if service.net.is_some() && service.allows_handover && is_unknown {
+    // Overlap's steps would reset connections too.
+    if service.net.is_some() && service.allows_handover && is_unknown && !service.would_reset() {
         return Some(Move::ToOverlap);
     }
     None

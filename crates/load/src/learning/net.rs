@@ -14,6 +14,10 @@
 //!    that a lost pod still gets help.
 //! 7. **Without samples,** nothing corrects a plan whose clients have moved. So after three hours,
 //!    a Service that borrows is spread fully, which suits any demand.
+//! 8. **Where the data plane resets connections,** no help begins, and no need is stored. Help
+//!    that is in progress ends by the rules above.
+//!
+//! Auto and PreferZone get only the spread, and store no need (`relief.rs`).
 //!
 //! When the samples are missing, or can't tell whether a pod still needs its help, the help stays.
 //!
@@ -76,6 +80,9 @@ impl NetMemory {
         reading: Reading<'_>,
     ) -> (Review, Option<SpreadWait>) {
         let service = reading.service;
+        if let Some(update) = forget_need(service) {
+            return (Ok(Some(update)), None);
+        }
         if !service.hides_demand() {
             self.revealed_in = reading.window;
         }
@@ -292,8 +299,26 @@ fn remember_broken_pods(
 
 /// What can't wait: a spread for busy pods, or a higher need.
 fn react(shared: &mut Shared, reading: Reading<'_>, estimate: &[f64]) -> Option<WeightsUpdate> {
-    let need = need_of_busy_pods(reading.service);
-    shared.react(reading, estimate, Some(need), need::raise)
+    let service = reading.service;
+    if !service.would_reset() {
+        let need = service.net.map(|_| need_of_busy_pods(service));
+        return shared.react(reading, estimate, need, need::raise);
+    }
+    // Only this rule ends the hints that an opt-in has left.
+    if service.net == Some(Net::Inherited) {
+        return need::raise(shared, reading, estimate);
+    }
+    None
+}
+
+/// Removes what is stored where the data plane resets connections, once no zone borrows. With a
+/// need, the webhook would begin the next borrowing by itself.
+fn forget_need(service: &CachedService<'_>) -> Option<WeightsUpdate> {
+    let is_stored = matches!(service.net, Some(Net::Measured | Net::Inherited));
+    if !is_stored || !service.would_reset() || !service.keeps_to_own_zones() {
+        return None;
+    }
+    Comparison::new(service, &service.present).update_to(None, ChangeCause::Measured)
 }
 
 /// The widest spread, for a Service that borrows and has had no samples for three hours.
@@ -304,7 +329,7 @@ fn spread_unmeasured(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpd
         return None;
     }
     let borrows_as_before = service.net == Some(Net::Inherited) && !service.keeps_to_own_zones();
-    if !service.is_helped() && !borrows_as_before {
+    if service.would_reset() || (!service.is_helped() && !borrows_as_before) {
         return None;
     }
     let widest = Tuning {
@@ -334,7 +359,9 @@ fn narrow(shared: &mut Shared, reading: Reading<'_>) -> Result<WeightsUpdate, Sp
 
     // The need must cover the pods that were added since the spread began.
     let mut need = service.tuning().need;
-    if let Some(measured) = &reading.busy.measured_need {
+    if service.net.is_some()
+        && let Some(measured) = &reading.busy.measured_need
+    {
         need = need.max(Some(Need::of(RESERVE * measured.pods)));
     }
     let steps = spread::steps_below(service.tuning().spread);
@@ -342,7 +369,10 @@ fn narrow(shared: &mut Shared, reading: Reading<'_>) -> Result<WeightsUpdate, Sp
         let comparison = Comparison::new(service, &demand)
             .with_need(need)
             .with_spread(step.max(service.fixed_spread()));
-        let review = comparison.change_to(Some(&demand), cause);
+        // Auto and PreferZone return with their own weights.
+        let ends_relief = service.net.is_none() && step.max(service.fixed_spread()) == 0;
+        let weights = if ends_relief { None } else { Some(&*demand) };
+        let review = comparison.change_to(weights, cause);
         if let Some(update) = review.map_err(SpreadWait::Hold)?
             && !makes_pods_nearly_busy(&comparison, &update, reading)
         {

@@ -1,6 +1,6 @@
 //! Gives the busy pods of a Service with Auto or PreferZone their spread. A `Learner` narrows that
-//! spread, and is dropped once the Service's own heuristic is back.
-//! `decide/policy/relief.rs` has the rule.
+//! spread by the rules of the safety net, and is dropped once the Service's own heuristic is back.
+//! `decide/policy/relief.rs` has the hints.
 
 use super::change::WeightsUpdate;
 use super::spread::Patience;
@@ -25,7 +25,8 @@ impl Relief {
     ) -> Option<WeightsUpdate> {
         let service = reading.service;
         let ended = learner.take();
-        let config_hash = service.config_hash_for_relief();
+        let mut config_hash = service.config_hash_for_relief();
+        config_hash.take_if(|_| service.would_reset());
         self.is_possible = config_hash.is_some();
         let config_hash = config_hash?;
         if let Some(ended) = ended {
@@ -43,10 +44,6 @@ impl Relief {
         if let Some(patience) = self.patience.take() {
             new.shared.patience = *patience;
         }
-        let update = new
-            .shared
-            .react(reading, &service.present, None, |_, _, _| None)?;
-        new.note(&update, reading);
-        Some(update)
+        new.react(reading)
     }
 }

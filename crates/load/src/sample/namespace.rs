@@ -5,6 +5,7 @@ use std::hash::BuildHasher as _;
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use zonewise_hints::cluster::facts::data_plane::Platform;
 use zonewise_hints::cluster::metadata::need::Need;
 use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::metadata::tuning::Tuning;
@@ -48,6 +49,7 @@ pub struct NamespaceLoad<'a> {
     pub(super) settings: &'a Settings,
     pub samples: &'a Samples,
     zones: Option<&'a ZoneWatch>,
+    platform: Platform,
 }
 
 /// A Service as it is in the cache.
@@ -83,6 +85,7 @@ impl<'a> NamespaceLoad<'a> {
             settings,
             samples,
             zones: None,
+            platform: Platform::default(),
         }
     }
 
@@ -91,6 +94,12 @@ impl<'a> NamespaceLoad<'a> {
     pub fn avoiding(self, zones: &'a ZoneWatch) -> Self {
         let zones = Some(zones);
         Self { zones, ..self }
+    }
+
+    /// Keeps the safety net from helping where this `platform` would reset connections.
+    #[must_use]
+    pub fn on(self, platform: Platform) -> Self {
+        Self { platform, ..self }
     }
 
     /// Measures the Service `namespace/name` from one sample, under its stored hints, whichever program wrote them.
@@ -240,9 +249,17 @@ impl<'a> CachedService<'a> {
         params.allows_relief().then(|| self.hash_of(params))
     }
 
-    /// Whether Overlap only stands in for the Service's own heuristic.
-    pub(crate) fn is_relieved(&self) -> bool {
-        self.params.as_ref().is_some_and(|it| it.stands_in)
+    /// Whether the loop follows the rules of the safety net. Auto and PreferZone share them, because
+    /// they too only need help for a while.
+    pub(crate) fn has_net_rules(&self) -> bool {
+        let is_relieved = |it: &PlanParams| it.stands_in || it.allows_relief();
+        self.net.is_some() || self.params.as_ref().is_some_and(is_relieved)
+    }
+
+    /// Whether the data plane would reset open connections when help ends.
+    pub(crate) fn would_reset(&self) -> bool {
+        let state = self.snapshot.service();
+        state.is_some_and(|it| self.load.platform.resets(it).is_some())
     }
 
     fn hash_of(&self, params: &PlanParams) -> u64 {

@@ -50,6 +50,7 @@ impl NetObstacle {
         }
         Self::in_installation(run)
             .or_else(|| Self::in_data_plane(run, mesh))
+            .or_else(|| Self::in_resets(run))
             .or_else(|| Self::in_regions(run))
             .or_else(|| Self::in_mode(run, facts.installation))
             .or_else(|| Self::in_health(facts.installation.health))
@@ -163,6 +164,12 @@ impl NetObstacle {
             return Some(Self::no_help("Nodes", "the nodes allow no plan", remedy));
         }
         None
+    }
+
+    fn in_resets(run: &DryRun<'_>) -> Option<Self> {
+        let remedy = run.survey.platform.resets(run.snapshot.service()?)?;
+        let cause = "the data plane would reset open connections when a borrowing ends";
+        Some(Self::no_help("Resets", cause, remedy))
     }
 
     fn in_regions(run: &DryRun<'_>) -> Option<Self> {

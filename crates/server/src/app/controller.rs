@@ -11,6 +11,7 @@ use zonewise_client::webhook_configuration::ConfigurationName;
 use zonewise_hints::cluster::store::Cluster;
 
 use super::tasks::{ELECTION, Tasks};
+use crate::controller::data_plane::DataPlaneReader;
 use crate::controller::drift::{self, DriftDeps, DriftSettings};
 use crate::controller::events::{self, Events};
 use crate::controller::lease::{Elector, Leadership, LeaseSettings};
@@ -104,6 +105,7 @@ impl ControllerConfig {
             proposals: drift.proposals.clone(),
             state: status.controller.clone(),
             client: client.clone(),
+            data_plane: Arc::new(DataPlaneReader::new(client.clone())),
             metrics: metrics.with_window(self.load.window).with_signs(),
             measures_all_cpu: self.load.measure_all && self.load.is_optional,
             traffic: Box::new(move || with_traffic.traffic_table()),
@@ -147,6 +149,7 @@ fn measure_load(
         proposals: drift.proposals.clone(),
         loads: drift.state.loads.clone(),
         client: drift.client.clone(),
+        data_plane: picker.data_plane.clone(),
         scopes: drift.state.scopes.clone(),
     };
     registry.register_collector(Box::new(LoadCollector {

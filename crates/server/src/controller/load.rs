@@ -37,6 +37,7 @@ use tokio::time::{Instant, sleep_until};
 use zonewise_client::samples::source::{Cause, SampleSource, SamplesByNamespace, SourceError};
 use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::webhook_configuration::scope::Scope;
+use zonewise_hints::cluster::facts::data_plane::Platform;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::settings::{Mode, Settings};
@@ -47,6 +48,7 @@ use self::history::{NamespaceHistory, NamespaceRead, ServiceWindow};
 use self::proposals::Proposals;
 use self::store::{LoadStore, SourceReport};
 use self::targets::NamespaceTargets;
+use super::data_plane::{DataPlaneReader, REFRESH_WINDOWS};
 use super::events::Events;
 use super::lease::Leadership;
 use crate::change_log::ChangeLog;
@@ -81,6 +83,7 @@ pub(crate) struct LoadLoop {
     pub proposals: Arc<Proposals>,
     pub loads: Arc<LoadStore>,
     pub client: Client,
+    pub data_plane: Arc<DataPlaneReader>,
     /// The webhook's rules and selectors; empty if unknown.
     pub scopes: Arc<ArcSwap<Vec<Scope>>>,
 }
@@ -90,6 +93,7 @@ pub(crate) struct LoadLoop {
 struct Term {
     histories: BTreeMap<Arc<str>, NamespaceHistory>,
     zones: ZoneWatch,
+    platform: Platform,
     windows: usize,
     log: ChangeLog,
 }
@@ -154,6 +158,11 @@ impl LoadLoop {
             term.windows += 1;
             term.windows
         };
+        // This comes before any sample, because help must not begin where it resets connections.
+        if !targets.is_empty() {
+            let read = self.data_plane.read(self.window() * REFRESH_WINDOWS).await;
+            lock(term).platform = read.platform;
+        }
         let is_awaited = lock(term).waits_for_metrics();
         let missing = if is_awaited {
             None
@@ -377,7 +386,10 @@ impl LoadLoop {
         observe: impl FnOnce(&mut NamespaceHistory, &NamespaceRead<'_>) -> T,
     ) -> Option<T> {
         let Term {
-            histories, zones, ..
+            histories,
+            zones,
+            platform,
+            ..
         } = &mut *lock(term);
         let history = histories.entry(namespace.clone()).or_default();
         let read = NamespaceRead {
@@ -385,6 +397,7 @@ impl LoadLoop {
             settings: &self.decisions,
             samples,
             zones,
+            platform: *platform,
             loads: &self.loads,
             now: Timestamp::now(),
             window: self.window(),

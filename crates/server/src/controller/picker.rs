@@ -4,8 +4,8 @@
 //! they need, and hands the result to the drift controller. It writes only to give or take a place,
 //! so a Service that never gets one costs no write.
 //!
-//! It also reads while Services have only opt-ins of their own, because reports must count no
-//! saving for traffic that bypasses their hints.
+//! It also reads while Services have only the safety net or opt-ins of their own, because reports
+//! must claim neither help nor a saving for traffic that bypasses their hints.
 
 mod clocks;
 mod full_pods;
@@ -33,7 +33,8 @@ use zonewise_report::TrafficTable;
 
 use self::clocks::Clocks;
 use self::full_pods::{FullPodSkips, has_full_pod};
-use self::reading::{REFRESH_WINDOWS, Reads, Subject, Subjects};
+use self::reading::{Reads, Subject, Subjects};
+use super::data_plane::{DataPlaneReader, REFRESH_WINDOWS};
 use super::lease::Leadership;
 use super::load::proposals::{Proposal, Proposals};
 use super::state::{ControllerState, Picking};
@@ -57,6 +58,7 @@ pub(crate) struct Picker {
     pub proposals: Arc<Proposals>,
     pub state: Arc<ControllerState>,
     pub client: Client,
+    pub data_plane: Arc<DataPlaneReader>,
     pub metrics: MetricsApi,
     /// Whether the load loop reads the metrics API for every opt-in. If not, the installation may
     /// lack that API or its permission on purpose.
@@ -154,14 +156,14 @@ impl Picker {
         waiting
     }
 
-    /// The Services that have opted in or inherit Overlap.
+    /// The Services that have opted in, inherit Overlap, or have the safety net.
     fn subjects(&self) -> Subjects {
         let mut subjects = Subjects::default();
         for (name, policy) in self.policies() {
             let has_opt_in = policy.source.is_some() && policy.cover.is_none();
             if policy.pick.is_some() {
                 subjects.insert(name, Subject::Inheriting);
-            } else if has_opt_in && self.measures_all_cpu {
+            } else if policy.net.is_some() || (has_opt_in && self.measures_all_cpu) {
                 subjects.insert(name, Subject::MeasuredOptIn);
             } else if has_opt_in {
                 subjects.insert(name, Subject::UnmeasuredOptIn);

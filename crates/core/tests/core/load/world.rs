@@ -37,6 +37,7 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
+use zonewise_hints::cluster::facts::data_plane::Platform;
 use zonewise_hints::cluster::metadata::weights::WEIGHTS;
 use zonewise_hints::cluster::store::{StoreRules, Writer};
 use zonewise_hints::settings::Settings;
@@ -91,6 +92,7 @@ pub struct World {
     pub is_sampled: bool,
     /// The port of the pods' readiness probe. The Service's target port is 8080.
     pub probed_port: Option<u16>,
+    pub platform: Platform,
     pub dice: Dice,
     /// How often the leader has stored weights, without Overlap's bookkeeping.
     pub changes: usize,
@@ -181,6 +183,7 @@ impl World {
             is_cpu: true,
             is_sampled: true,
             probed_port: None,
+            platform: Platform::default(),
             dice: Dice(0),
             changes: 0,
             writes: 0,

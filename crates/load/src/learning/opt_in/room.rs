@@ -122,9 +122,8 @@ impl Room {
     }
 }
 
-/// Auto and PreferZone keep their threshold, also while Overlap stands in for them.
 fn limit(service: &CachedService<'_>) -> u8 {
-    if service.is_relieved() || !spends_spare_cpu(&service.snapshot) {
+    if !spends_spare_cpu(&service.snapshot) {
         return 0;
     }
     DEFAULT_LIMIT

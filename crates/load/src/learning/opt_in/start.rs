@@ -50,8 +50,7 @@ impl StartWatch {
         if service.tuning().spread == EVEN || service.has_given_weights() {
             self.is_due = false;
         }
-        // A start would end a relief, and bring back hints that nothing has checked.
-        let is_start = service.snapshot.cluster.options().safe_start && !service.is_relieved();
+        let is_start = service.snapshot.cluster.options().safe_start;
         // Without the safe start, the user accepts the nodes' guess until there are samples.
         if self.is_due && (is_start || !reading.lacks_samples()) {
             let tuning = Tuning {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use zonewise_client::samples::source::{Cause, SourceError};
+use zonewise_hints::cluster::facts::data_plane::Platform;
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::store::Cluster;
@@ -68,6 +69,7 @@ pub(super) struct NamespaceRead<'a> {
     pub settings: &'a Settings,
     pub samples: &'a Samples,
     pub zones: &'a ZoneWatch,
+    pub platform: Platform,
     /// Gets the readings for the timelines.
     pub loads: &'a LoadStore,
     pub now: Timestamp,
@@ -101,7 +103,7 @@ impl NamespaceHistory {
     ) -> Vec<ServiceWindow> {
         self.keep_only(wanted);
         let load = NamespaceLoad::new(read.cluster, read.settings, read.samples);
-        let load = load.avoiding(read.zones);
+        let load = load.avoiding(read.zones).on(read.platform);
         for service in &mut self.services {
             service.begin_window(read);
         }
@@ -116,7 +118,7 @@ impl NamespaceHistory {
     /// Looks at the Services that can't wait for the next window, and returns the changes that they need.
     pub(super) fn glance(&mut self, read: &NamespaceRead<'_>) -> Vec<(Arc<str>, Proposal)> {
         let load = NamespaceLoad::new(read.cluster, read.settings, read.samples);
-        let load = load.avoiding(read.zones);
+        let load = load.avoiding(read.zones).on(read.platform);
         let mut proposals = Vec::new();
         let driven = self.services.iter_mut().map(ServiceHistory::driven);
         for Glance { index, change } in self.driver.glance(driven, &load, read.window, read.now) {

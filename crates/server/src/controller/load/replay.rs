@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use zonewise_hints::cluster::facts::data_plane::Platform;
 use zonewise_hints::cluster::metadata::weights::StoredWeights;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::usage::samples::Samples;
@@ -43,6 +44,7 @@ impl Replay {
             settings: &Settings::default(),
             samples,
             zones: &ZoneWatch::default(),
+            platform: Platform::default(),
             loads: &self.loads,
             now,
             window: Self::WINDOW,

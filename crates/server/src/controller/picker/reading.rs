@@ -9,24 +9,20 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use zonewise_client::data_plane::Detection;
 use zonewise_client::routes::Routes;
 use zonewise_client::samples::metrics_api::not_installed;
 use zonewise_client::samples::source::{Cause, SampleSource as _, SourceError};
 use zonewise_client::samples::wanted_pods::WantedPods;
 use zonewise_client::status_api::summary::PickingSummary;
 use zonewise_hints::cluster::by_namespace;
-use zonewise_hints::cluster::facts::data_plane::{DataPlane, Platform};
 use zonewise_hints::cluster::facts::protocol::SeenProbes;
 use zonewise_hints::cluster::store::ServiceState;
 use zonewise_hints::cluster::usage::samples::Samples;
 use zonewise_hints::picks::{SeenPods, Sightings};
 
-use super::Picker;
+use super::{PICKS_IN_WINDOW, Picker};
+use crate::controller::data_plane::{DataPlaneRead, REFRESH_WINDOWS};
 use crate::controller::state::Picking;
-
-/// The pods of a namespace are read again after so many windows.
-pub(super) const REFRESH_WINDOWS: u32 = 5;
 
 /// The Services that the leader reads for.
 pub(super) type Subjects = BTreeMap<Arc<str>, Subject>;
@@ -47,7 +43,6 @@ pub(super) enum Subject {
 pub(super) struct Reads {
     /// Whether the pods of every namespace have been asked for.
     pub is_complete: bool,
-    data_plane: Option<(DataPlane, Platform)>,
     by_service: HashMap<Arc<str>, SeenPods>,
     by_namespace: BTreeMap<Box<str>, NamespaceRead>,
 }
@@ -70,11 +65,12 @@ impl Picker {
         // The pods can take long, so the routes come last, and are fresh.
         self.read_pods(reads, subjects, waiting, summary).await;
 
-        // kube-proxy counts as current unless its image says otherwise, because a list of the nodes
-        // in each window would cost too much.
-        let detection = Detection::of_cluster(&self.client, async || None).await;
-        let detected = (detection.data_plane(), detection.platform(None, false));
-        match detection.unread() {
+        let DataPlaneRead {
+            data_plane,
+            platform,
+            error,
+        } = self.data_plane.read(self.window / PICKS_IN_WINDOW).await;
+        match error {
             Some(error) if error.is_refusal() => {
                 summary.refused.push("the data plane's settings".to_owned());
             }
@@ -82,9 +78,8 @@ impl Picker {
                 summary.problem = Some(format!("reading the data plane failed: {error}"));
                 return None;
             }
-            None => reads.data_plane = Some(detected),
+            None => {}
         }
-        let (data_plane, platform) = reads.data_plane.unwrap_or(detected);
 
         let mut routes = Routes::read(&self.client, None).await;
         let lacks_routes = !routes.refused.is_empty();

@@ -3,6 +3,8 @@
 
 mod cores;
 mod lasting_help;
+mod resets;
+mod timers;
 
 use zonewise_hints::cluster::metadata::tuning::TUNING;
 use zonewise_load::{Stance, ZoneWatch};

@@ -44,7 +44,8 @@ impl World {
     pub(super) fn read(&mut self, reading: Reading, zones: &ZoneWatch, time: Timestamp) {
         let samples = self.samples();
         let (cluster, settings) = (self.cache.cluster(), self.settings.clone());
-        let load = NamespaceLoad::new(&cluster, &settings, &samples).avoiding(zones);
+        let load = NamespaceLoad::new(&cluster, &settings, &samples);
+        let load = load.avoiding(zones).on(self.platform);
         let service = Driven {
             name: &self.name,
             tracker: &mut self.tracker,
