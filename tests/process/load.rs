@@ -5,6 +5,7 @@ pub mod busy;
 mod flapping;
 pub mod net_state;
 mod net_switch;
+mod own_requests;
 mod picks;
 mod start;
 mod timeline;

@@ -47,12 +47,18 @@ pub struct MetricsApi {
     timeout_flag: Option<&'static str>,
     reads_signs: bool,
     fell_back_at: Mutex<Option<Instant>>,
+    window: Duration,
+    /// When the API server last knew neither version.
+    missed_at: Mutex<Option<Instant>>,
 }
 
 impl MetricsApi {
     pub fn new(client: Client, timeout: Duration) -> Self {
+        let window = Duration::from_mins(1);
         Self {
-            pods: PodReader::new(client.clone(), Duration::from_mins(1)),
+            pods: PodReader::new(client.clone(), window),
+            window,
+            missed_at: Mutex::default(),
             client,
             timeout,
             timeout_flag: None,
@@ -68,10 +74,12 @@ impl MetricsApi {
         self
     }
 
-    /// Sets the leader's window, which is the first wait after the refused read of a pod.
+    /// Sets the leader's window, which is the first wait after the refused read of a pod, and after
+    /// a read that finds no metrics API.
     #[must_use]
     pub fn with_window(mut self, window: Duration) -> Self {
         self.pods = PodReader::new(self.client.clone(), window);
+        self.window = window;
         self
     }
 
@@ -132,7 +140,14 @@ impl MetricsApi {
     }
 
     async fn list(&self, namespace: Option<&str>) -> Result<SamplesByNamespace, SourceError> {
+        // A missing API is missing in every namespace. The next window can begin a little early.
+        if lock(&self.missed_at).is_some_and(|at| at.elapsed() < self.window * 9 / 10) {
+            return Err(not_installed());
+        }
         let body = self.open(namespace).await;
+        if let Err(ApiError::NotFound(_)) = body {
+            *lock(&self.missed_at) = Some(Instant::now());
+        }
         let body = body.map_err(|error| refused(&error))?;
         let found = if self.reads_signs {
             item_stream::fold(body, Found::default(), Found::add_with_signs).await

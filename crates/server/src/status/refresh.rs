@@ -1,5 +1,5 @@
-//! Reads the bytes and the past saving from Prometheus at an interval. Every replica does, because
-//! each serves the status API.
+//! Reads the bytes and the past saving from Prometheus at an interval. Every replica reads the
+//! bytes, because each serves the status API. Only the leader shows savings.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +27,9 @@ const RETRY: Duration = Duration::from_mins(1);
 
 /// The pause after the first of the other failures. It doubles up to the interval.
 const FIRST_BACKOFF: Duration = Duration::from_mins(5);
+
+/// How often a follower looks whether it leads.
+const LEADER_POLL: Duration = Duration::from_secs(1);
 
 pub struct Refresher {
     pub source: TrafficSource,
@@ -78,9 +81,12 @@ impl Refresher {
     async fn follow_savings(&self, status: &StatusState) {
         let mut failures = 0;
         loop {
+            while status.controller.is_follower() {
+                tokio::time::sleep(LEADER_POLL).await;
+            }
             let read = savings::read(&self.source.prometheus, &self.source.matchers).await;
             let cause = read.as_ref().err().map(|error| error.cause);
-            let pause = pause(self.interval, cause, failures);
+            let pause = pause_for_savings(self.interval, cause, failures);
             failures = cause.map_or(0, |_| failures.saturating_add(1));
             status.saving_history.store(Some(Arc::new(read)));
             status.savings.store(None);
@@ -107,6 +113,11 @@ fn pause(interval: Duration, failure: Option<Cause>, earlier: u32) -> Duration {
         Some(Cause::Absent | Cause::Forbidden) => RETRY,
         Some(_) => FIRST_BACKOFF.saturating_mul(2_u32.saturating_pow(earlier)),
     })
+}
+
+/// A query that finds no series has searched 30 days all the same, so every failure backs off.
+fn pause_for_savings(interval: Duration, failure: Option<Cause>, earlier: u32) -> Duration {
+    pause(interval, failure.map(|_| Cause::Failed), earlier)
 }
 
 /// A table with its warnings.
@@ -165,5 +176,13 @@ mod tests {
         assert_eq!(causes.map(|it| minutes(it, 2)), [1, 1, 20, 20]);
         assert_eq!(causes.map(|it| minutes(it, u32::MAX)), [1, 1, 60, 60]);
         assert_eq!(minutes(None, 0), 60);
+    }
+
+    #[test]
+    fn a_prometheus_that_does_not_scrape_zonewise_is_asked_less_and_less() {
+        let pause =
+            |earlier| pause_for_savings(Duration::from_hours(1), Some(Cause::Absent), earlier);
+        let minutes = [0, 1, 2, 3, 4, 5].map(|it| pause(it).as_secs() / 60);
+        assert_eq!(minutes, [5, 10, 20, 40, 60, 60]);
     }
 }
