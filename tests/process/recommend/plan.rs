@@ -351,3 +351,14 @@ fn the_forecast_is_what_the_leader_picks_and_no_service_keeps_less_in_zone() {
     }
     assert!(annotations > 0);
 }
+
+#[test]
+fn more_declined_namespaces_than_places_leave_the_places_to_the_others() {
+    let harmed = (0..700).map(|it| without_start(loaded(&format!("harmed-{it}/web"))));
+    let workloads: Vec<_> = harmed.chain([quiet("shop/web")]).collect();
+    let report = recommend(&cluster(&[], &workloads), "");
+    let declined = report["withoutAnnotation"].as_array().unwrap();
+    assert_eq!(declined.len(), 700);
+    assert!(declined.iter().all(|it| it["reason"] == "NoSafeStart"));
+    assert!(declined.iter().all(|it| it["namespace"] != "shop"));
+}

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use zonewise_hints::cluster::facts::rewrite_limit::fits_rewrite_limit;
-use zonewise_hints::cluster::facts::suitability::Objection;
+use zonewise_hints::cluster::metadata::pick::Pick;
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
@@ -16,7 +16,7 @@ use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::headroom::DEFAULT_LIMIT;
 use zonewise_hints::decide::policy::{NetSwitch, Policy};
-use zonewise_hints::picks::{Picks, Sizes};
+use zonewise_hints::picks::{Picks, Sizes, overlap_gain};
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::settings::Mode;
@@ -73,6 +73,9 @@ pub enum WhyNoAnnotation {
     NotActive,
 }
 
+/// After so many rounds, all Services that wait for a place are tried at once.
+const ROUNDS_IN_TURN: usize = 2;
+
 pub(super) struct Plan {
     /// The cluster with the annotations, and with the picks that follow.
     pub cluster: Cluster,
@@ -109,6 +112,7 @@ impl Plan {
 
         // 1. A Namespace that drops out leaves its places to the others, so they are picked again.
         let mut choices: BTreeMap<Arc<str>, Choice> = BTreeMap::new();
+        let mut rounds = 0;
         let cluster = loop {
             let cluster = with_annotations(survey, &annotated);
             for name in &names {
@@ -122,10 +126,13 @@ impl Plan {
             if declined.is_empty() {
                 break cluster;
             }
-            for it in &declined {
-                annotated.remove(&it.namespace);
+            decline(&mut annotated, &mut without_annotation, declined);
+            rounds += 1;
+            // Each round can only try as many Services as there are places.
+            if rounds == ROUNDS_IN_TURN {
+                let harmed = harmed_once_placed(survey, &cluster, &annotated, &choices);
+                decline(&mut annotated, &mut without_annotation, harmed);
             }
-            without_annotation.extend(declined);
         };
         without_annotation.sort_by(|one, other| one.namespace.cmp(&other.namespace));
 
@@ -258,13 +265,48 @@ fn declined(
     }
 }
 
+fn decline(
+    annotated: &mut BTreeSet<String>,
+    without_annotation: &mut Vec<WithoutAnnotation>,
+    declined: Vec<WithoutAnnotation>,
+) {
+    for it in declined {
+        if annotated.remove(&it.namespace) {
+            without_annotation.push(it);
+        }
+    }
+}
+
+/// The `annotated` Namespaces with a Service that waits for a place, and that one would harm.
+fn harmed_once_placed(
+    survey: &Survey<'_>,
+    planned: &Cluster,
+    annotated: &BTreeSet<String>,
+    choices: &BTreeMap<Arc<str>, Choice>,
+) -> Vec<WithoutAnnotation> {
+    let mut harmed = Vec::new();
+    for (name, choice) in choices {
+        let (namespace, _) = split(name);
+        if choice.effect != Effect::Skipped(Skip::RewriteLimit)
+            || !annotated.contains(namespace)
+            || overlap_gain(planned, name, survey.settings) < Some(MIN_CHANGE)
+        {
+            continue;
+        }
+        let state = planned.service(name).unwrap_or_default();
+        let placed = planned.assuming([(name.clone(), Arc::new(state.with_pick(Pick::Placed)))]);
+        if let Some(choice) = choose(survey, &placed, name, Effect::Placed)
+            && let Some(reason) = harm(survey, &placed, &choice)
+        {
+            harmed.push(WithoutAnnotation::new(namespace, reason, Some(&choice)));
+        }
+    }
+    harmed
+}
+
 /// How the annotation would leave the Service of the `choice` worse off.
 fn harm(survey: &Survey<'_>, planned: &Cluster, choice: &Choice) -> Option<WhyNoAnnotation> {
     let name = &choice.service;
-    let resets = |it: &Objection| matches!(it, Objection::Resets(_));
-    if choice.effect == Effect::Net && survey.objections(name).iter().any(resets) {
-        return Some(WhyNoAnnotation::UnsuitedService);
-    }
     if !choice.effect.gives_overlap() {
         return None;
     }
