@@ -12,7 +12,7 @@ mkdir -p "$out"
 rows='writes and hints|admission::
 match conditions and validation|chart::scope:: validation::
 Events|events:: controller::a_node_loses_its_zone
-certificates|certificates::
+certificates|certificates:: chart::admission_policy::
 Lease, opt-out, chart objects, check|lease:: controller::an_opt_out chart::api_server::every_object check::check_passes
 behavior without zonewise, as below|long::behavior::'
 

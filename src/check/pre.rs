@@ -28,11 +28,18 @@ const CLUSTER_SCOPED: [&str; 4] = [
     "validatingwebhookconfigurations.admissionregistration.k8s.io",
 ];
 
+/// A chart value omits these.
+const POLICY: [&str; 2] = [
+    "validatingadmissionpolicies.admissionregistration.k8s.io",
+    "validatingadmissionpolicybindings.admissionregistration.k8s.io",
+];
+
 /// Checks that the user may create the chart's objects.
 pub(super) async fn permissions(client: &Client, namespace: &str) -> Finding {
     let reviews: Api<SelfSubjectAccessReview> = Api::all(client.clone());
     let mut denied = Vec::new();
-    for name in CLUSTER_SCOPED.into_iter().chain(NAMESPACED) {
+    let mut denies_policy = false;
+    for name in CLUSTER_SCOPED.into_iter().chain(NAMESPACED).chain(POLICY) {
         let (resource, group) = name.split_once('.').unwrap_or((name, ""));
         let mut review = SelfSubjectAccessReview::default();
         review.spec.resource_attributes = Some(ResourceAttributes {
@@ -48,11 +55,19 @@ pub(super) async fn permissions(client: &Client, namespace: &str) -> Finding {
         });
         match call(reviews.create(&PostParams::default(), &review)).await {
             Ok(review) if review.status.as_ref().is_some_and(|status| status.allowed) => {}
+            Ok(_) if POLICY.contains(&name) => denies_policy = true,
             Ok(_) => denied.push(resource),
             Err(error) => return not_checked(&error, "create selfsubjectaccessreviews"),
         }
     }
     let purpose = format!("for an installation in namespace {namespace}");
+    if denied.is_empty() && denies_policy {
+        return warning(
+            "you may not create the chart's ValidatingAdmissionPolicy or its binding",
+            "install as a cluster administrator, or set the chart value \
+             certificates.selfManaged.admissionPolicy=false",
+        );
+    }
     if denied.is_empty() {
         return ok(format!("you may create the objects {purpose}"));
     }
