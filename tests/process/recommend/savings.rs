@@ -214,7 +214,7 @@ fn the_metrics_of_an_installation_without_prometheus_are_enough() {
     assert_figures(&savings, "/past/dollars", &[]);
     let text = in_one_line(&output(&folder, &asking(&prometheus)));
     assert!(
-        text.contains("67% more of the traffic in zone in the 3 days"),
+        text.contains("67% more in zone (weighed by CPU) in the 3 days"),
         "{text}"
     );
 
@@ -246,6 +246,54 @@ fn a_prometheus_that_does_not_scrape_this_cluster_gives_no_sum_and_says_so() {
         assert!(text.contains("does not scrape zonewise"), "{text}");
     }
     let report = recommend(&folder, &matching("other"));
+    assert_figures(&report["savings"], "/past/inZone", &[("shop", 0.5)]);
+}
+
+/// The savings in the `cluster` between two `days` before now, as the `server` has scraped them.
+fn scraped_in(cluster: Option<&str>, server: &str, days: [i32; 2]) -> Vec<Series> {
+    let series = scraped("a", days, &[(SHARE, "shop/web", 0.5)]).into_iter();
+    let labelled = series.map(|it| match cluster {
+        Some(cluster) => it.label("cluster", cluster).label("replica", server),
+        None => it.label("replica", server),
+    });
+    labelled.collect()
+}
+
+#[test]
+fn several_clusters_give_no_sum_until_one_is_selected() {
+    let folder = cluster(&[], &[saving("shop/web")]);
+    let counters = bytes_of(&[saving("shop/web")]).into_iter();
+    for others in [
+        scraped_in(Some("dev"), "1", [1, 0]),
+        scraped_in(Some("deleted"), "1", [3, 2]),
+        scraped_in(None, "1", [1, 0]),
+        counters.map(|it| it.label("cluster", "dev")).collect(),
+    ] {
+        let Some(shared) = start(&[scraped_in(Some("prod"), "1", [1, 0]), others].concat()) else {
+            return;
+        };
+        let report = recommend(&folder, &asking(&shared));
+        assert_eq!(report["savings"]["total"]["past"], Value::Null);
+        let remedy = report["pastProblem"]["remedy"].to_string();
+        assert!(remedy.contains("--prometheus-match cluster="), "{report}");
+
+        let selecting = format!("{} --prometheus-match cluster=prod", asking(&shared));
+        let savings = recommend(&folder, &selecting)["savings"].take();
+        assert_figures(&savings, "/past/inZone", &[("shop", 0.5)]);
+    }
+}
+
+#[test]
+fn a_pair_of_servers_and_a_new_label_are_one_cluster() {
+    let series = [
+        scraped_in(None, "1", [2, 1]),
+        scraped_in(Some("prod"), "1", [1, 0]),
+        scraped_in(Some("prod"), "2", [1, 0]),
+    ];
+    let Some(prometheus) = start(&series.concat()) else {
+        return;
+    };
+    let report = recommend(&cluster(&[], &[saving("shop/web")]), &asking(&prometheus));
     assert_figures(&report["savings"], "/past/inZone", &[("shop", 0.5)]);
 }
 

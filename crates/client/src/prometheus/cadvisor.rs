@@ -188,13 +188,20 @@ impl SeriesSurvey {
         }
     }
 
+    /// Counts the series without any of the [`CLUSTER_LABELS`] as a cluster of their own.
+    pub(super) fn add_unnamed_cluster(&mut self) {
+        for names in self.clusters.values_mut() {
+            names.insert("no value".into());
+        }
+    }
+
     pub(super) fn several_clusters(&self) -> Option<SourceError> {
         let (label, values) = self.clusters.iter().find(|(_, values)| values.len() > 1)?;
         let values = Vec::from_iter(values);
         Some(SourceError::new(
             Cause::Partial,
             format!(
-                "Prometheus has several clusters ({label}: {}), whose pods may have the same names",
+                "Prometheus has several clusters ({label}: {}), whose pods and Services may have the same names",
                 short_list(&values)
             ),
             &format!("select one with --prometheus-match {label}=NAME"),
