@@ -83,7 +83,8 @@ impl<T> Contents<T> {
         (has_optional && self.unrelated.is_none())
             || !self.objects.is_empty()
             || !self.usages.is_empty()
-            || !self.proxied.is_empty()
+            // A ReferenceGrant names no backend, but decides which routes count.
+            || self.proxied != ProxiedServices::default()
             || !self.warnings.is_empty()
     }
 }

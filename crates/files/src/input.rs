@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 use serde_json::Value;
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
+use zonewise_hints::cluster::parse::wire::Wire as _;
+use zonewise_hints::cluster::records::slice::EndpointRecord;
 use zonewise_hints::cluster::store::{Resource, Writer};
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 
@@ -184,6 +186,8 @@ impl Input {
             .map(|object| input.add(*object, retention))
             .collect();
 
+        keep_needed_ports(&mut input.warnings, &records);
+
         let steady = input.steady.iter().cloned();
         let pods = records.iter().flat_map(LeanObject::pods);
         input.sampling = metrics::sampling(
@@ -199,22 +203,19 @@ impl Input {
 
     /// Takes what reports need of an object, and returns its record for the cache.
     fn add(&mut self, mut object: Reduced, retention: Retention) -> LeanObject {
+        if let Some((problem, field)) = faulty_field(&object.lean) {
+            let warning = object.subject.warning(problem, field.to_owned());
+            self.warnings.push(warning);
+        }
         match &mut object.lean {
             LeanObject::Service(service) => {
                 if object.has_selector {
                     self.selecting.insert(service.name.clone());
                 }
             }
-            LeanObject::Slice(slice, steady) => {
+            LeanObject::Slice(_, steady) => {
                 if let Some(steady) = steady.take() {
                     self.steady.push(*steady);
-                }
-                // Labels and annotations have a warning of their own.
-                if let Some(field) = slice.record.malformed_field
-                    && !field.starts_with("metadata.")
-                {
-                    let warning = object.subject.warning(Problem::Malformed, field.to_owned());
-                    self.warnings.push(warning);
                 }
             }
             LeanObject::Node(_) => self
@@ -238,6 +239,42 @@ impl Input {
         }
         object.lean
     }
+}
+
+/// The problem of a field that would change the figures unnoticed, with the path of a malformed one.
+/// A decision names the malformed field of a Service or a Namespace.
+fn faulty_field(object: &LeanObject) -> Option<(Problem, &'static str)> {
+    let malformed = match object {
+        LeanObject::Node(node) => node.malformed_field(),
+        LeanObject::Slice(slice, _) => {
+            let slice = &slice.record;
+            let has_ready = slice.endpoints.iter().any(EndpointRecord::is_ready);
+            if has_ready && slice.ports.is_empty() && slice.malformed_field.is_none() {
+                return Some((Problem::NoPorts, ""));
+            }
+            slice.malformed_field
+        }
+        LeanObject::Service(_) | LeanObject::Namespace(_) => None,
+    };
+    // Labels and annotations have a warning of their own.
+    let field = malformed.filter(|field| !field.starts_with("metadata."))?;
+    Some((Problem::Malformed, field))
+}
+
+/// Keeps the warnings about missing ports only for Services that use hints. A headless one needs no port.
+fn keep_needed_ports(warnings: &mut Vec<Warning>, records: &[LeanObject]) {
+    let mut proxied = HashSet::new();
+    for record in records {
+        if let LeanObject::Service(service) = record
+            && service.record.hints_unused.is_none()
+        {
+            proxied.insert(service.name.as_str());
+        }
+    }
+    warnings.retain(|warning| {
+        let is_proxied = |service: String| proxied.contains(service.as_str());
+        warning.problem != Problem::NoPorts || warning.service().is_some_and(is_proxied)
+    });
 }
 
 /// A later copy of an object replaces the earlier one, and takes its position. Updates the `warnings` about copies.

@@ -1,5 +1,5 @@
-//! Handles values that occur in files, but never come from an API server: masked addresses, and values with too few
-//! or too many quotes.
+//! Handles values that occur in files, but never come from an API server: masked addresses, a missing address type,
+//! and values with too few or too many quotes.
 
 use std::net::IpAddr;
 
@@ -28,6 +28,9 @@ pub(super) fn apply(resource: Resource, object: &mut Value) -> Vec<Warning> {
         }
         Resource::EndpointSlices => {
             unquote_slice(object);
+            if restore_address_type(object) {
+                problems.push((Problem::AddressType, String::new()));
+            }
             let has_masked = distinguish_masked(object);
             if has_masked {
                 problems.push((Problem::Masked, String::new()));
@@ -88,6 +91,27 @@ fn unquote_slice(slice: &mut Value) {
             }
         }
     }
+}
+
+/// Takes an absent or misspelt `addressType` from the first address, and returns whether it did. A
+/// value that is no string stays, and makes the slice malformed.
+fn restore_address_type(slice: &mut Value) -> bool {
+    let written = match &slice["addressType"] {
+        Value::Null => "",
+        Value::String(text) if !matches!(text.as_str(), "IPv4" | "IPv6" | "FQDN") => text,
+        _ => return false,
+    };
+    let address = slice["endpoints"][0]["addresses"][0].as_str();
+    let meant = match address.map(str::parse) {
+        Some(Ok(IpAddr::V4(_))) => "IPv4",
+        Some(Ok(IpAddr::V6(_))) => "IPv6",
+        // The address is masked, or is a name, or the slice is empty.
+        _ if written.eq_ignore_ascii_case("IPv6") => "IPv6",
+        _ if written.eq_ignore_ascii_case("FQDN") => "FQDN",
+        _ => "IPv4",
+    };
+    slice["addressType"] = meant.into();
+    true
 }
 
 /// Reads `"8080"` and `8080.0` as 8080.

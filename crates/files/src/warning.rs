@@ -33,7 +33,7 @@ pub enum Problem {
     Repeated,
     /// A PodMetrics object lacks a valid time, window or CPU usage.
     BadMetrics,
-    /// A field of an EndpointSlice has a type that the API does not allow.
+    /// A field of an EndpointSlice or a Node has a type that the API does not allow.
     Malformed,
     /// A route or a PodMetrics object has a misspelt kind or API group. Only advice depends on such objects.
     MisspeltKind,
@@ -45,6 +45,10 @@ pub enum Problem {
     ForbiddenCaller,
     /// The CPU requests and limits of a Pod can't be read.
     BadPod,
+    /// The `addressType` of a slice is absent or misspelt.
+    AddressType,
+    /// A slice of a Service with a cluster IP has ready endpoints, but no port number.
+    NoPorts,
 }
 
 impl Problem {
@@ -56,7 +60,8 @@ impl Problem {
                 | Self::Repeated
                 | Self::BadMetrics
                 | Self::BadPod
-                | Self::Malformed
+                | Self::AddressType
+                | Self::NoPorts
                 | Self::MisspeltKind
                 | Self::FutureMetrics
         )
@@ -97,7 +102,14 @@ impl Problem {
                 "Skipped the Pod {subjects}. A Pod needs its containers, and CPU figures such as 500m or 0.5."
             ),
             Self::Malformed => format!(
-                "A value has the wrong type, so the figures may lack endpoints. Correct the field {subjects}."
+                "A value has the wrong type, so the figures may be wrong. Correct the field {subjects}."
+            ),
+            Self::AddressType => format!(
+                "The field addressType of {subjects} must be IPv4, IPv6 or FQDN. zonewise takes it from the addresses."
+            ),
+            Self::NoPorts => format!(
+                "The field ports of {subjects} has no port number. kube-proxy ignores such a slice, so the figures leave \
+                 out its endpoints."
             ),
             Self::MisspeltKind => {
                 format!("Skipped {subjects}. The advice may be wrong without it.")

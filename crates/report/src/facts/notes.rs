@@ -4,10 +4,10 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
-use zonewise_files::{has_empty_zone, typed_slice};
+use zonewise_files::{Problem, has_empty_zone, typed_slice};
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::wire::{Endpoint, EndpointSlice};
-use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::records::slice::{EndpointRecord, SliceRecord};
 use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity};
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::decide::input::siblings::is_ignored;
@@ -117,6 +117,24 @@ pub(crate) fn dead_pods(run: &DryRun<'_>, figures: &ServiceFigures) -> Vec<Strin
         notes.push(note);
     }
     notes
+}
+
+/// Names the slices whose ready endpoints get no traffic, beside others whose endpoints do.
+pub(crate) fn without_ports(run: &DryRun<'_>) -> Option<String> {
+    let mut names = Vec::new();
+    for slice in &run.before {
+        let has_ready = slice.endpoints.iter().any(EndpointRecord::is_ready);
+        if has_ready && slice.ports.is_empty() && slice.malformed_field.is_none() {
+            names.push(format!("EndpointSlice {}", slice.name));
+        }
+    }
+    // A warning about the files says the same.
+    let source = run.survey.source;
+    let is_named = source.is_some_and(|it| it.gaps.has(run.service, Problem::NoPorts));
+    if names.is_empty() || is_named || !run.is_proxied() || run.lacks_ports() {
+        return None;
+    }
+    Some(Problem::NoPorts.sentence(&words::short_list(&names)))
 }
 
 /// Reports endpoints whose zone is probably wrong.

@@ -13,7 +13,7 @@ pub(crate) struct Gaps<'a> {
     pub selecting: Option<&'a HashSet<String>>,
     /// By `namespace/name` of a Service.
     warnings: HashMap<String, Vec<&'a Warning>>,
-    /// The shares of all Services depend on these.
+    /// The Nodes that are skipped or malformed. The shares of all Services depend on these.
     pub skipped_nodes: Vec<&'a Warning>,
     /// By name. Their annotations apply to the Services in them.
     pub skipped_namespaces: HashMap<&'a str, &'a Warning>,
@@ -29,7 +29,7 @@ impl<'a> Gaps<'a> {
         for warning in &input.warnings {
             if let Some(service) = warning.service() {
                 warnings.entry(service).or_default().push(warning);
-            } else if warning.problem == Problem::OtherVersion {
+            } else if matches!(warning.problem, Problem::OtherVersion | Problem::Malformed) {
                 match warning.object() {
                     Some(("Node", _)) => skipped_nodes.push(warning),
                     Some(("Namespace", name)) => {

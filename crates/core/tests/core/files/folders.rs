@@ -90,6 +90,21 @@ fn slices_beside_a_folder_do_not_hide_its_services() {
 }
 
 #[test]
+fn a_grant_in_a_file_of_its_own_counts() {
+    let grant = json!({
+        "apiVersion": "gateway.networking.k8s.io/v1beta1", "kind": "ReferenceGrant",
+        "metadata": {"name": "edge", "namespace": "shop"},
+        "spec": {"from": [{"kind": "HTTPRoute", "namespace": "edge"}], "to": [{"kind": "Service"}]},
+    });
+    let folder = Folder::with("in/cluster.yaml", documents(&objects()));
+    folder.add("in/grant.yaml", yaml(&grant));
+    let input = read(&folder, &["in"]);
+    let of_files = read(&folder, &["in/cluster.yaml", "in/grant.yaml"]);
+    assert!(input.proxied.knows_grants && input.skipped.files.is_empty());
+    assert_eq!(input.proxied, of_files.proxied);
+}
+
+#[test]
 fn links_to_folders_are_not_followed() {
     let folder = Folder::with("outside.yaml", documents(&objects()));
     let inside = folder.add("in/a/readme", "").with_file_name("");

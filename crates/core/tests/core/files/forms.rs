@@ -272,6 +272,60 @@ fn ready_endpoints_without_a_port_number_are_not_called_unready() {
     }
 }
 
+/// The only sentence about the `objects`.
+#[track_caller]
+fn only_warning(objects: &[Value]) -> String {
+    let warnings = read_file(json!(objects).to_string()).warnings;
+    let [sentence] = Warning::sentences(&warnings).try_into().unwrap();
+    sentence
+}
+
+#[test]
+fn an_absent_or_misspelt_address_type_is_named_and_taken_from_the_addresses() {
+    for written in [Value::Null, json!("ipv4"), json!(""), json!("IP")] {
+        let mut all = objects();
+        all[4]["addressType"] = written;
+        let warning = only_warning(&all);
+        assert!(
+            warning.contains("addressType of EndpointSlice shop/web-1"),
+            "{warning}"
+        );
+        let web = web(&all);
+        assert_eq!([&web["addressType"], &web["decision"]], ["IPv4", "Hints"]);
+    }
+}
+
+#[test]
+fn a_malformed_field_of_a_node_is_named() {
+    for field in ["allocatable", "conditions"] {
+        let mut all = objects();
+        all[0]["status"][field] = "4".into();
+        let warning = only_warning(&all);
+        assert!(warning.contains(&format!("status.{field} of Node node-zone-a")));
+        assert!(web(&all)["notes"].to_string().contains(&warning));
+    }
+}
+
+#[test]
+fn a_slice_without_ports_is_named_once_unless_its_service_is_headless() {
+    let mut all = objects();
+    let other = all[4].clone().with("/metadata/name", "web-2");
+    all.push(other.with("/ports", json!([])));
+    assert!(only_warning(&all).contains("ports of EndpointSlice shop/web-2"));
+
+    // The objects of a cluster come without warnings.
+    let from_files = read_file(json!(all).to_string());
+    let mut from_cluster = read_file(json!(all).to_string());
+    from_cluster.warnings.clear();
+    for input in [from_files, from_cluster] {
+        let notes = report(&input)["services"][0]["notes"].to_string();
+        assert_eq!(notes.matches("web-2").count(), 1, "{notes}");
+    }
+
+    all[3]["spec"]["clusterIP"] = "None".into();
+    assert_eq!(read_file(json!(all).to_string()).warnings, []);
+}
+
 #[test]
 fn a_record_names_each_malformed_slice_once() {
     let mut all = objects();
