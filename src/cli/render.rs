@@ -28,7 +28,9 @@ use zonewise_report::{
 pub(super) use self::data::{json, json_line, yaml};
 pub(super) use self::list::{list, losses, rows};
 pub(super) use self::table::{Cell, Column, Overflow, Table, UNLIMITED};
-pub(super) use self::totals::{WHEN_COUNTED, bypassed, totals, uncounted, unweighed};
+pub(super) use self::totals::{
+    WHEN_COUNTED, bypassed, local_services, stand_in, totals, uncounted, unweighed,
+};
 pub(super) use self::traffic::{amount, method as traffic_method, without_bytes};
 
 const fn colour(colour: AnsiColor) -> Style {

@@ -61,7 +61,7 @@ fn ignored_hints(out: &mut impl Write, rows: &[ServiceRow]) -> io::Result<()> {
     wrapped(
         out,
         YELLOW,
-        &format!("The traffic in zone may be lower: {}.", caveat.summary),
+        &format!("The shares in zone may be lower: {}.", caveat.summary),
     )
 }
 

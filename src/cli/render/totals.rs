@@ -1,4 +1,5 @@
-//! Prints the totals of a list. They lead with the traffic in zone, the measured overloads and the dollars.
+//! Prints the totals of a list. They lead with the share in zone, the measured overloads and the
+//! dollars.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -8,7 +9,7 @@ use zonewise_hints::words;
 use zonewise_hints::words::share;
 use zonewise_load::MARGIN;
 use zonewise_report::{
-    Category, MeasuredTotals, Savings, ServiceRow, Stages, Totals, bypass_caveat,
+    Category, LOCAL_SHARE, MeasuredTotals, Savings, ServiceRow, Stages, Totals, bypass_caveat,
 };
 
 use super::stages::stages;
@@ -39,11 +40,12 @@ fn headline(
     width: usize,
 ) -> io::Result<()> {
     if let Some(figures) = in_zone(totals) {
-        let label = match totals.basis.weighed_by {
-            Weighing::Bytes => "Traffic in zone, by bytes",
-            Weighing::Cpu => "Traffic in zone, by CPU",
-            Weighing::Pods => "Traffic in zone",
-        };
+        let mut label = "Traffic in zone, by bytes".to_owned();
+        if let Some(weights) = stand_in(totals.basis) {
+            let local = local_services(totals.local_services, totals.services);
+            lines(out, BOLD, &local, width)?;
+            label = format!("In zone, {weights}");
+        }
         lines(out, BOLD, &format!("{label}: {figures}"), width)?;
         uncounted(out, totals.uncounted_in_zone, Indent::NONE)?;
         unweighed(out, totals.basis)?;
@@ -62,6 +64,22 @@ fn headline(
         lines(out, BOLD, &text, width)?;
     }
     Ok(())
+}
+
+/// What stands in for the bytes, if they are unknown. Such a total can be far from the share of the
+/// traffic, so no report calls it that.
+pub(in crate::cli) fn stand_in(basis: WeightBasis) -> Option<&'static str> {
+    match basis.weighed_by {
+        Weighing::Bytes => None,
+        Weighing::Cpu => Some("weighed by CPU"),
+        Weighing::Pods => Some("weighed by pods"),
+    }
+}
+
+/// The line that leads the totals without bytes.
+pub(in crate::cli) fn local_services(local: usize, all: usize) -> String {
+    let least = share(Some(LOCAL_SHARE));
+    format!("Local Services (at least {least} in zone): {local} of {all}")
 }
 
 /// Names the `rows` whose hints the totals leave out, because their traffic may bypass them.
@@ -86,7 +104,7 @@ pub(in crate::cli) fn bypassed<'a>(
     wrapped(out, YELLOW, &text)
 }
 
-/// The figures of the traffic in zone.
+/// The figures of the share in zone.
 fn in_zone(totals: &Totals) -> Option<String> {
     let format = |fraction| share(Some(fraction));
     let shares = Stages {

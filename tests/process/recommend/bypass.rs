@@ -140,7 +140,7 @@ fn a_sign_counts_as_no_hints_in_both_commands_whatever_the_service_has() {
         assert_eq!(steps(&totals["inZone"]), ["33"; 3], "{sign}");
         assert_eq!(steps(&totals["inZoneIfFollowed"]), ["100"; 3], "{sign}");
         let text = output(&folder, "");
-        assert!(text.contains("Traffic in zone: 33% now."), "{sign}: {text}");
+        assert!(text.contains("by CPU: 33% now."), "{sign}: {text}");
 
         let report = folder.report("-f a");
         let percent = |figures: &Value| (100.0 * figures["inZoneShare"].as_f64().unwrap()).round();

@@ -71,8 +71,8 @@ fn the_totals_weigh_each_service_by_the_cpu_of_its_pods() {
     // busy stays at a third, because no step is safe.
     assert_eq!(steps(&report["totals"]["inZone"]), ["33", "60", "60"]);
     let text = output(&cluster(&[], &workloads), "");
-    let total = "Traffic in zone: 33% now, up to 60% with these changes.";
-    assert_eq!(row(&text, "Traffic in zone"), total, "{text}");
+    let total = "In zone, weighed by CPU: 33% now, up to 60% with these changes.";
+    assert_eq!(row(&text, "In zone"), total, "{text}");
 }
 
 #[test]
@@ -86,8 +86,8 @@ fn totals_that_will_get_worse_read_as_no_gain_and_blame_no_change() {
     web.hint_own_zones();
     let folder = cluster(&[], &[web]);
     let text = output(&folder, "");
-    let total = "Traffic in zone: 100% now, and 73% once all hints and changes are in place.";
-    assert_eq!(row(&text, "Traffic in zone"), total, "{text}");
+    let total = ": 100% now, and 73% once all hints and changes are in place.";
+    assert!(in_one_line(&text).contains(total), "{text}");
 
     let counters = |pod| cadvisor("shop", &format!("web-p{pod}"), 3e6);
     let series: Vec<_> = (0..5).flat_map(counters).collect();
@@ -133,7 +133,7 @@ fn every_change_has_a_row_and_the_other_services_one_for_each_reason() {
         "{report}"
     );
     // The totals and the next step stay on the screen.
-    let (_, end) = report.split_once("Traffic in zone").unwrap();
+    let (_, end) = report.split_once("In zone, weighed").unwrap();
     assert!(end.lines().count() < 12, "{end}");
     assert_eq!(report.matches("renew their connections").count(), 1);
 }

@@ -48,3 +48,18 @@ fn both_commands_weigh_by_cpu_only_if_half_of_the_services_have_it() {
         }
     }
 }
+
+#[test]
+fn without_bytes_the_totals_lead_with_the_local_services_and_are_not_called_traffic() {
+    for (sampled, weights) in [(1, "pods"), (15, "CPU")] {
+        let folder = with_samples_for(sampled);
+        assert_eq!(recommend(&folder, "")["totals"]["localServices"], 3);
+        assert_eq!(folder.report("-f a")["totals"]["localServices"], 3);
+        for line in ["recommend -f a", "explain -A -f a"] {
+            let text = in_one_line(stdout(&folder.run(line)));
+            let (_, totals) = text.split_once("in zone): 3 of 15").expect(&text);
+            assert!(totals.contains(&format!("weighed by {weights}:")), "{text}");
+            assert!(!text.contains("Traffic in zone"), "{text}");
+        }
+    }
+}

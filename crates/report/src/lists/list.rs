@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use zonewise_hints::picks::{Weighing, WeightBasis};
+use zonewise_hints::planner::counts::ROUNDING;
 
 use super::bypassed::counted;
 use super::weights::{main_rows, sizes};
@@ -13,6 +14,13 @@ use crate::input::traffic::Stages;
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 use crate::trials::figures::QualityReport;
+
+/// A Service is *local* if it keeps at least this share in zone.
+pub const LOCAL_SHARE: f64 = 0.95;
+
+pub(crate) fn is_local(in_zone: f64) -> bool {
+    in_zone + ROUNDING >= LOCAL_SHARE
+}
 
 impl Filter {
     /// Checks the conditions that need a decision.
@@ -38,6 +46,9 @@ pub struct Totals {
     pub drifted: usize,
     /// Services that would gain from moving pods.
     pub misplaced: usize,
+    /// Services that keep [`LOCAL_SHARE`] in zone now. Unlike the shares, this needs no weights.
+    #[serde(default)]
+    pub local_services: usize,
     /// What the in-zone shares rest on.
     #[serde(flatten)]
     pub basis: WeightBasis,
@@ -102,7 +113,10 @@ impl Totals {
             }
         };
         let uncounted = weighted_mean(&shares, |row| row.uncounted_in_zone.or(Some(0.0)));
+        let in_zone = main.iter().filter(|row| !row.name.is_empty());
+        let in_zone = in_zone.filter_map(|row| row.now.in_zone_share);
         let mut totals = Self {
+            local_services: in_zone.filter(|it| is_local(*it)).count(),
             basis: weights.basis,
             without_hints: sum(|row| row.without_hints),
             now: sum(|row| row.now),

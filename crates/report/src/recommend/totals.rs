@@ -9,6 +9,7 @@ use super::verdict::{Choice, Steps, ThreadsGain};
 use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::input::traffic::Price;
+use crate::lists::list::is_local;
 
 /// The result for all selected Services.
 #[derive(Debug, Default, Serialize)]
@@ -17,7 +18,9 @@ pub struct StepTotals {
     /// What the shares rest on.
     #[serde(flatten)]
     pub basis: WeightBasis,
-    /// The part of the traffic that stays in zone. `None` if hints apply to no Service.
+    /// The Services that are local now.
+    pub local_services: usize,
+    /// The weighted share that stays in zone. `None` if hints apply to no Service.
     pub in_zone: Option<Steps>,
     /// The same if the traffic that may bypass hints follows them.
     pub in_zone_if_followed: Option<Steps>,
@@ -54,6 +57,7 @@ impl StepTotals {
             else {
                 continue;
             };
+            totals.local_services += usize::from(is_local(in_zone.now));
             if let Some(bytes) = survey.traffic.and_then(|it| it.bytes(&choice.service)) {
                 let add_cost = |sum: &mut Option<Steps>, served| {
                     let cost = choice.cost_of(served, Price(bytes.report.price_per_gb));

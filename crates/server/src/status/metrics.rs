@@ -26,22 +26,27 @@ const MAX_BORROWERS: usize = 100;
 /// A figure that is exported for the cluster and for each Service.
 struct OutcomeMetric {
     cluster_name: &'static str,
+    cluster_help: &'static str,
     service_name: &'static str,
-    help: &'static str,
+    service_help: &'static str,
     read: fn(QualityReport) -> Option<f64>,
 }
+
+const OVERLOAD_HELP: &str = "Planned load of the busiest endpoint above the average: 0.2 is 20%";
 
 const METRICS: [OutcomeMetric; 2] = [
     OutcomeMetric {
         cluster_name: "zonewise_planned_in_zone_ratio",
+        cluster_help: "Planned share in zone, with each Service weighed by its bytes, or else by its CPU or its pods; hints is stored or decided",
         service_name: "zonewise_service_planned_in_zone_ratio",
-        help: "Planned share of traffic that stays in its zone; hints is stored or decided",
+        service_help: "Planned share of traffic that stays in its zone; hints is stored or decided",
         read: |quality| quality.in_zone_share,
     },
     OutcomeMetric {
         cluster_name: "zonewise_planned_overload_ratio",
+        cluster_help: OVERLOAD_HELP,
         service_name: "zonewise_service_planned_overload_ratio",
-        help: "Planned load of the busiest endpoint above the average: 0.2 is 20%",
+        service_help: OVERLOAD_HELP,
         read: |quality| quality.worst_overload,
     },
 ];
@@ -62,8 +67,12 @@ impl OutcomeMetric {
         encoder: &mut DescriptorEncoder<'_>,
         services: &[&Arc<IndexedService>],
     ) -> fmt::Result {
-        let mut family =
-            encoder.encode_descriptor(self.service_name, self.help, None, MetricType::Gauge)?;
+        let mut family = encoder.encode_descriptor(
+            self.service_name,
+            self.service_help,
+            None,
+            MetricType::Gauge,
+        )?;
         for row in services.iter().flat_map(|service| &service.rows) {
             for (hints, value) in self.values(row.now, row.after) {
                 let [namespace, name, address_type] = labels(row);
@@ -147,7 +156,7 @@ impl Collector for OutcomeCollector {
             gauges(
                 &mut encoder,
                 metric.cluster_name,
-                metric.help,
+                metric.cluster_help,
                 "hints",
                 values,
             )?;

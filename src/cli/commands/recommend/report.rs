@@ -256,13 +256,19 @@ pub(in crate::cli) fn print_totals(
         "the earlier changes"
     };
     let [now, end] = [in_zone.now, in_zone.end].map(|it| words::share(Some(it)));
+    let mut label = "Traffic in zone".to_owned();
+    if let Some(weights) = render::stand_in(totals.basis) {
+        let local = render::local_services(totals.local_services, recommendation.services.len());
+        render::wrapped(out, render::BOLD, &format!("{local} now."))?;
+        label = format!("In zone, {weights}");
+    }
     let text = if now == end {
-        format!("Traffic in zone: {now} now.")
+        format!("{label}: {now} now.")
     } else if in_zone.end < in_zone.now {
-        format!("Traffic in zone: {}.", worsening(&now, &end))
+        format!("{label}: {}.", worsening(&now, &end))
     } else {
         // The gain is only a bound, because uneven clients keep less traffic in zone.
-        format!("Traffic in zone: {now} now, up to {end} with {changes}.")
+        format!("{label}: {now} now, up to {end} with {changes}.")
     };
     render::wrapped(out, render::BOLD, &text)?;
     render::unweighed(out, totals.basis)?;
@@ -310,8 +316,7 @@ fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
              only a headless Service do not count."
         ),
         (Weighing::Bytes, None) => "Each Service counts by its bytes.".to_owned(),
-        (Weighing::Cpu, _) => "Each Service counts by its CPU use.".to_owned(),
-        (Weighing::Pods, _) => "Each Service counts by its number of pods.".to_owned(),
+        (Weighing::Cpu | Weighing::Pods, _) => "The share of the bytes can differ much.".to_owned(),
     };
     let mut text = format!("{basis} The clients are taken to be spread like the nodes");
     if totals.knows_some_clients {

@@ -34,14 +34,18 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer, is_wide: bool) -> io:
             .iter()
             .any(|it| figure(&it.gains).is_any())
     };
+    let stand_in = render::stand_in(report.basis);
+    let rate = |gain| rate(gain, stand_in);
     let mut columns: Vec<(&str, Figure)> = Vec::new();
     let mut sentences = Vec::new();
 
     if let Some((past, seconds)) = total.past.zip(report.past_seconds) {
         columns.push(("SAVED", |it| it.past.unwrap_or_default()));
-        let saved = match past.dollars {
-            Some(_) => format!("saved {}", cell(past, past)),
-            None => format!("kept {} more of the traffic in zone", cell(past, past)),
+        let amount = cell(past, past);
+        let saved = match (past.dollars, stand_in) {
+            (Some(_), _) => format!("saved {amount}"),
+            (None, Some(weights)) => format!("kept {amount} more in zone ({weights})"),
+            (None, None) => format!("kept {amount} more of the traffic in zone"),
         };
         sentences.push(format!(
             "Against Kubernetes' own routing, zonewise has {saved} in {}.",
@@ -130,10 +134,13 @@ fn cell(gain: Gain, total: Gain) -> String {
     format!("{sign}{}", words::share(Some(gain.in_zone)))
 }
 
-fn rate(gain: Gain) -> String {
-    match gain.dollars {
-        Some(_) => format!("{} a month", cell(gain, gain)),
-        None => format!("{} of the traffic", cell(gain, gain)),
+/// `stand_in` says what was weighed in place of the bytes.
+fn rate(gain: Gain, stand_in: Option<&str>) -> String {
+    let amount = cell(gain, gain);
+    match (gain.dollars, stand_in) {
+        (Some(_), _) => format!("{amount} a month"),
+        (None, Some(weights)) => format!("{amount} ({weights})"),
+        (None, None) => format!("{amount} of the traffic"),
     }
 }
 
