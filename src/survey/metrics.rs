@@ -40,6 +40,8 @@ pub(crate) enum Purpose {
     Advice,
     /// All selected Services, because each borrows pods.
     Fallback,
+    /// All selected Services, because a gate must judge each.
+    Gate,
 }
 
 impl Purpose {
@@ -50,7 +52,7 @@ impl Purpose {
         }
         match self {
             Self::Report => false,
-            Self::Fallback => true,
+            Self::Fallback | Self::Gate => true,
             Self::Preview => may_be_candidate(cluster, name, survey.settings),
             Self::Advice => {
                 let state = cluster.service(name).unwrap_or_default();

@@ -69,7 +69,8 @@ func oneAnnotationPicksTheServicesOfANamespace(t *testing.T) {
 	}
 	awaitUnhinted(t, "orders", "blog")
 	check(t, borrowsUnderTheNet(t))
-	show(t, terminal, recommend+" --fail-on actions")
+	// The gate has no answer while a Service lacks a steady sample.
+	check(t, kube.Eventually(settlingTime, func() error { return hasActions(terminal, recommend+" --fail-on actions", nil) }))
 	show(t, terminal, "zonewise explain --live -n shop")
 	show(t, terminal, "zonewise check")
 

@@ -305,7 +305,8 @@ func printedCommands(output string) []string {
 func expectSecondRunChangesNothing(t *testing.T, terminal terminal) {
 	t.Helper()
 	before := settingsOfServices(t)
-	check(t, hasActions(terminal, recommend+" --fail-on actions", noStep))
+	// The gate has no answer while a Service lacks a steady sample.
+	check(t, kube.Eventually(settlingTime, func() error { return hasActions(terminal, recommend+" --fail-on actions", noStep) }))
 	if commands := printedCommands(show(t, terminal, recommend)); len(commands) > 0 {
 		t.Errorf("the second run prints the commands %q", commands)
 	}

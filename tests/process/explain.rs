@@ -5,6 +5,7 @@ mod escapes;
 mod flags;
 mod full_pods;
 mod gate;
+mod judging;
 mod lists;
 pub mod net_state;
 mod output;

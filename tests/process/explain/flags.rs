@@ -183,7 +183,7 @@ fn fail_on_exits_with_1_after_the_output() {
         ("kept,drift checkout web", Some(("shop/web", "drift"))),
         ("strip,kept legacy blog", None),
         ("drift --mode Observe", None),
-        ("strip,kept,drift --mode Off", None),
+        ("strip,kept,drift --mode Off checkout web", None),
     ] {
         let output = explain(&example(), &format!("--fail-on {arguments}"));
         let error = failing.map(|(name, condition)| {
@@ -194,13 +194,7 @@ fn fail_on_exits_with_1_after_the_output() {
             Some(error.is_some().into()),
             "{arguments}"
         );
-        let mut text = stderr(&output);
-        // In this mode, no decision names the example's malformed slice, so a warning does.
-        if arguments.ends_with("--mode Off") {
-            let (warning, rest) = text.split_once('\n').unwrap();
-            assert!(warning.contains("orders-from-a-script"), "{text}");
-            text = rest;
-        }
+        let text = stderr(&output);
         assert!(
             error.map_or(text.is_empty(), |it| text.starts_with(&it)),
             "{text}"

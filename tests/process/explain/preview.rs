@@ -446,7 +446,7 @@ fn a_guessed_capacity_is_marked_and_a_disproved_one_is_not_used() {
 }
 
 #[test]
-fn the_gate_fails_for_a_full_pod_and_has_no_answer_if_nothing_is_judged() {
+fn the_gate_fails_for_a_full_pod_and_has_no_answer_if_a_service_is_not_judged() {
     let unjudged = || without("Pod", workload("unknown", ONE_FULL));
     for flags in [
         "-A --safety-net -f a",
@@ -458,7 +458,7 @@ fn the_gate_fails_for_a_full_pod_and_has_no_answer_if_nothing_is_judged() {
         assert_eq!(status(&[unjudged()]), 2, "{flags}");
         assert_eq!(
             status(&[unjudged(), workload("web", HEALTHY)]),
-            0,
+            2,
             "{flags}"
         );
         assert_eq!(

@@ -34,7 +34,8 @@ fn invalid_pod_metrics_are_named_and_those_after_a_restart_are_not() {
         "MissingSamples"
     );
     let checked = folder.run("explain -f a --fail-on overload");
-    assert!(stderr(&checked).contains("shop/web (MissingSamples)"));
+    assert_eq!(checked.status.code(), Some(2));
+    assert!(stderr(&checked).contains("not checked for shop/web"));
 }
 
 #[test]
@@ -91,7 +92,9 @@ fn the_samples_of_pods_that_have_gone_put_no_others_in_the_future() {
 
 #[test]
 fn fail_on_overload_allows_the_margin_and_needs_metrics() {
-    let folder = Folder::with("cluster", documents(&hinted()));
+    let mut objects = hinted();
+    objects[3]["metadata"]["annotations"]["zonewise.dev/cpu-capacity"] = "1".into();
+    let folder = Folder::with("cluster", documents(&objects));
     assert_eq!(folder.status("explain -f cluster --fail-on overload"), 2);
     // +23% and +29%.
     for (busy, status) in [(139, 0), (151, 1)] {

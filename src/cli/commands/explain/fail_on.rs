@@ -1,20 +1,25 @@
-//! The conditions of `--fail-on`.
+//! The conditions of `--fail-on`. A Service that meets one fails the gate with 1. Otherwise, a
+//! Service for which one can't be checked fails it with 2.
+
+mod loads;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use zonewise_client::status_api::timeline::TimelineReport;
 use zonewise_hints::decide::policy::OptInSource;
 use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_load::Health;
 use zonewise_report::{
-    Category, NetPreview, NetReports, NoForecast, Savings, ServiceRow, Totals, uneven_services,
+    Category, NetPreview, NetReports, NoForecast, ObjectFault, Savings, ServiceRow, Totals,
+    uneven_services,
 };
 
+pub(super) use self::loads::Loads;
 use crate::cli::reading::invalid::Mistake;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
-use crate::cli::render;
 use crate::cli::support::{Failure, warn};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -25,7 +30,7 @@ pub(super) enum FailOn {
     Kept,
     /// Its stored slices differ from the decision, and its mode is Active
     Drift,
-    /// Its measured load is more than 5 points above the threshold. Under the safety net, a pod is nearly full
+    /// Its verdict finds an overloaded pod, or its measured load is more than 5 points above the threshold
     Overload,
     /// It or its Namespace has a misspelt annotation or a bad value. Manifests are enough to check this
     Invalid,
@@ -49,26 +54,48 @@ impl FailOn {
             Self::Drift if row.drifted => {
                 Some("drift: its slices differ from the decision".to_owned())
             }
+            Self::Overload if basis.lacks_resources(row) => None,
+            Self::Overload if basis.loads.overloaded.contains(&row.key()) => {
+                let load = match basis.nets.get(&row.key()).and_then(|net| net.fullest) {
+                    None if row.is_overloaded() => {
+                        format!("at {}", words::busiest(row.measured_overload()))
+                    }
+                    None => "nearly full".to_owned(),
+                    fullest => format!("at {} of its CPU capacity", words::share(fullest)),
+                };
+                Some(format!("overload: its busiest pod is {load}"))
+            }
             Self::Overload if basis.uneven.contains(&row.key()) => Some(format!(
                 "uneven: its busiest pod is at {}, but every pod has headroom; --fail-on overload \
                  includes an uneven load",
                 words::busiest(row.measured_overload())
             )),
-            Self::Overload if row.is_overloaded() => {
-                let load = match basis.nets.get(&row.key()).and_then(|net| net.fullest) {
-                    None => words::busiest(row.measured_overload()),
-                    fullest => format!("{} of its CPU capacity", words::share(fullest)),
-                };
-                Some(format!("overload: its busiest pod is at {load}"))
-            }
             // `add_invalid` handles Invalid, which also concerns Namespaces.
             Self::Strip | Self::Kept | Self::Drift | Self::Overload | Self::Invalid => None,
+        }
+    }
+
+    /// What keeps the gate from checking the condition for the row. [`Loads`] has the gaps in the load.
+    fn obstacle(self, row: &ServiceRow) -> Option<String> {
+        let reason = row.reason.as_deref().unwrap_or_default();
+        let is_kept = row.category == Category::Kept;
+        let is_malformed = row.fault == Some(ObjectFault::MalformedObject)
+            || row.reason_name() == Some(ReasonName::UnreadableObject);
+        match self {
+            Self::Invalid => None,
+            Self::Drift if row.mode != Mode::Active => None,
+            _ if is_malformed => Some("an object is malformed; `explain NAME` says which".into()),
+            Self::Strip | Self::Drift if is_kept => {
+                Some(format!("no decision is possible: {reason}"))
+            }
+            Self::Strip | Self::Kept | Self::Drift | Self::Overload => None,
         }
     }
 }
 
 /// What the rows are based on.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Basis {
     /// The leader's timelines, by `namespace/name`.
     pub timelines: BTreeMap<String, TimelineReport>,
@@ -94,9 +121,21 @@ pub(super) struct Basis {
     pub nets: NetReports,
     /// The Services whose load is only uneven.
     pub uneven: BTreeSet<String>,
+    /// Empty unless `--fail-on overload` asks for them.
+    pub loads: Loads,
+    /// Whether the selection is empty, even without `--problems`.
+    pub selects_nothing: bool,
 }
 
 impl Basis {
+    /// Whether the preview could not read the pods. A load above the average then says nothing of
+    /// their headroom.
+    fn lacks_resources(&self, row: &ServiceRow) -> bool {
+        let mut not_judged = self.preview.iter().flat_map(|it| &it.not_judged);
+        let service = row.key();
+        not_judged.any(|it| it.reason == NoForecast::Resources && *it.service == *service)
+    }
+
     /// Keeps what the gate needs to know of the `rows`.
     pub(super) fn set_facts<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow> + Clone) {
         self.nets = NetReports::of(rows.clone());
@@ -145,68 +184,71 @@ pub(super) fn check<'a>(
         && let Err(incomplete) = input.require_complete()
     {
         // An invalid annotation is a failure whatever else the input lacks.
-        return Err(failure_of(&failures).unwrap_or(incomplete));
+        return Err(matched(&failures).unwrap_or(incomplete));
     }
 
-    // Without the pods' resources, a load above the average says nothing of the headroom that they have.
-    let without_forecast = basis.preview.iter().flat_map(|it| &it.not_judged);
-    let unread = without_forecast.filter(|it| it.reason == NoForecast::Resources);
-    let unread: BTreeSet<&str> = unread.map(|it| &*it.service).collect();
-    let mut unchecked = BTreeSet::new();
-    for row in rows.clone() {
+    let mut unchecked = Failures::new();
+    for row in rows {
         for condition in conditions {
-            let Some(cause) = condition.cause(row, basis) else {
-                continue;
-            };
-            if *condition == FailOn::Overload && unread.contains(&*row.key()) {
-                continue;
-            }
-            if *condition == FailOn::Drift && basis.lacks_settings {
-                unchecked.insert(row.key());
-            } else {
-                failures.entry(row.key()).or_default().insert(cause);
+            match condition.cause(row, basis) {
+                Some(_) if *condition == FailOn::Drift && basis.lacks_settings => {
+                    let cause = "its hints may fit the installation's settings, which are unknown";
+                    add(&mut unchecked, row.key(), Some(cause.to_owned()));
+                }
+                Some(cause) => add(&mut failures, row.key(), Some(cause)),
+                None => add(&mut unchecked, row.key(), condition.obstacle(row)),
             }
         }
     }
-    if let Some(failure) = failure_of(&failures) {
+    if let Some(failure) = matched(&failures) {
         return Err(failure);
     }
-    if !unchecked.is_empty() {
-        let names = words::short_list(&Vec::from_iter(unchecked));
-        return Err(Failure::usage(format!(
-            "--fail-on drift is not checked for {names}: the hints may fit the installation's settings, which are unknown"
-        )));
+    if needs_cluster && basis.selects_nothing {
+        return Err(Failure::usage(
+            "--fail-on can't be checked, because no Service is selected",
+        ));
     }
-    if !conditions.contains(&FailOn::Overload) {
+    if conditions.contains(&FailOn::Overload) {
+        add_unknown_loads(&mut unchecked, basis)?;
+    }
+    if unchecked.is_empty() {
         return Ok(());
     }
+    let message = describe("--fail-on is not checked for", &unchecked);
+    Err(Failure::usage(message))
+}
 
-    // No overload was found, but that means something only where the load was measured.
+/// Adds the Services that could be overloaded unnoticed. Fails if nothing is measured.
+fn add_unknown_loads(unchecked: &mut Failures, basis: &Basis) -> Result<(), Failure> {
+    let is_from_files = basis.input.as_ref().is_some_and(|it| it.is_from_files);
     if !basis.has_samples {
-        let advice = match &basis.input {
-            Some(input) if input.is_from_files => {
-                "; add the output of `kubectl get podmetrics -A -o yaml`"
-            }
-            _ => "",
+        let advice = if is_from_files {
+            "; add the output of `kubectl get podmetrics -A -o yaml`"
+        } else {
+            ""
         };
         return Err(Failure::usage(format!(
             "--fail-on overload can't be checked without metrics of the pods{advice}"
         )));
     }
-    if let Some(preview) = &basis.preview
-        && preview.services.is_empty()
-        && !preview.not_judged.is_empty()
-    {
-        return Err(Failure::usage(
-            "--fail-on overload can't be checked, because the preview has enough data for none of its Services",
-        ));
+    let mut causes = basis.loads.unknown.clone();
+    for it in basis.preview.iter().flat_map(|it| &it.not_judged) {
+        causes.insert(it.service.to_string(), it.reason.cause(is_from_files));
     }
-    warn_about_unmeasured(rows);
+    for (service, cause) in causes {
+        add(unchecked, service, Some(cause));
+    }
     Ok(())
 }
 
-/// The conditions that each object meets, with their causes.
+/// Why each object fails the gate.
 type Failures = BTreeMap<String, BTreeSet<String>>;
+
+fn add(failures: &mut Failures, object: String, cause: Option<String>) {
+    if let Some(cause) = cause {
+        failures.entry(object).or_default().insert(cause);
+    }
+}
 
 /// Adds the mistakes in annotations, and the zone weights that name an unknown zone.
 fn add_invalid<'a>(
@@ -246,41 +288,21 @@ fn add_invalid<'a>(
     }
 }
 
-fn failure_of(failures: &Failures) -> Option<Failure> {
+fn matched(failures: &Failures) -> Option<Failure> {
     if failures.is_empty() {
         return None;
     }
+    Some(Failure::failed(describe("--fail-on matches", failures)))
+}
+
+/// The `heading` with some names, and then a line for each cause.
+fn describe(heading: &str, failures: &Failures) -> String {
     let names = words::short_list(&failures.keys().collect::<Vec<_>>());
-    let mut lines = vec![format!("--fail-on matches {names}")];
+    let mut lines = vec![format!("{heading} {names}")];
     for (object, causes) in failures {
         for cause in causes {
             lines.push(words::printable(&format!("  {object}: {cause}")));
         }
     }
-    Some(Failure::failed(lines.join("\n")))
-}
-
-/// Names the Services whose hints could overload a pod unnoticed, with one line for each reason.
-fn warn_about_unmeasured<'a>(rows: impl Iterator<Item = &'a ServiceRow>) {
-    /// The codes in `measured.reason` under which hints can't overload a pod.
-    const HARMLESS: [&str; 4] = ["NoEndpoints", "NoHints", "SameHints", "Idle"];
-    let mut reasons = BTreeSet::new();
-    for row in rows {
-        let reason = match (&row.measured, row.category) {
-            (Some(measured), _) => measured.reason.as_deref(),
-            // A replica measures only some Services.
-            (None, Category::Hinted | Category::LeftToKubernetes) => Some("not measured"),
-            (None, _) => None,
-        };
-        if let Some(reason) = reason
-            && !HARMLESS.contains(&reason)
-        {
-            reasons.insert((reason, row.key()));
-        }
-    }
-    for (reason, names) in render::by_text(reasons) {
-        warn(&format!(
-            "--fail-on overload did not check {names} ({reason})"
-        ));
-    }
+    lines.join("\n")
 }
