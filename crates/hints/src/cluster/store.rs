@@ -6,6 +6,7 @@ mod capacity;
 pub mod changes;
 pub(super) mod freeze;
 mod options;
+mod pod_names;
 pub mod pod_set;
 pub mod routed;
 mod service_state;
@@ -23,6 +24,7 @@ pub use self::bypass::Bypass;
 pub use self::capacity::MeasuredCapacity;
 use self::changes::Changes;
 pub use self::options::{ClusterOptions, StoreRules};
+use self::pod_names::PodNames;
 pub use self::service_state::ServiceState;
 pub use self::update::{ServiceUpdate, SliceUpdate};
 pub use self::writer::Writer;
@@ -102,6 +104,8 @@ struct Tables {
     services: FastMap<Arc<str>, Arc<ServiceState>>,
     /// Separate from `services`, so that a label change invalidates no evaluation.
     service_labels: FastMap<NameHash, HashedLabels>,
+    /// By the `namespace/name` of a slice. Separate from `services`, because no decision reads it.
+    pod_names: FastMap<NameHash, PodNames>,
     /// The sorted `namespace/name` of the headless Services that have a pod, by its namespace.
     headless: FastMap<(NameHash, bypass::Pod), Vec<Arc<str>>>,
     /// Only Namespaces with a non-empty record.
@@ -122,6 +126,7 @@ struct Tables {
 /// What an endpoint needs to know of its node.
 #[derive(Debug)]
 struct ZonedNode {
+    name: Box<str>,
     zone: NameHash,
     cores: Option<f64>,
 }
@@ -139,10 +144,16 @@ impl Cluster {
             Cpu::Millicores(cpu) if node.cpu.counts() => Some(ratio(cpu.0, 1000)),
             _ => None,
         };
-        match node.zone.as_deref().map(NameHash::of) {
-            Some(zone) => nodes.insert(name, ZonedNode { zone, cores }),
-            None => nodes.remove(&name),
+        let Some(zone) = node.zone.as_deref().map(NameHash::of) else {
+            nodes.remove(&name);
+            return;
         };
+        let zoned = ZonedNode {
+            name: node.name.clone(),
+            zone,
+            cores,
+        };
+        nodes.insert(name, zoned);
     }
 
     /// The store's copy of a Service's `namespace/name`, or a new copy. Maps that are keyed by Service share it.
@@ -240,6 +251,18 @@ impl Cluster {
         labels.is_some_and(|labels| selector.matches(labels))
     }
 
+    /// The names of the pods in the slices of the Service `namespace/name`. A name can repeat.
+    pub fn pod_names(&self, key: &str) -> Vec<String> {
+        let namespace = super::split(key).0;
+        let by_slice = self.tables.pod_names.pin();
+        let state = self.service(key).unwrap_or_default();
+        let slices = state.slices.iter();
+        slices
+            .filter_map(|it| by_slice.get(&NameHash::of(&format!("{namespace}/{}", it.name))))
+            .flat_map(PodNames::iter)
+            .collect()
+    }
+
     /// The settings of a Namespace, if it has any.
     pub fn namespace(&self, name: &str) -> Option<Arc<NamespaceRecord>> {
         if let Some(record) = self.assumed_namespaces.get(name) {
@@ -316,6 +339,11 @@ impl Cluster {
     /// The zone of a node, if the node is cached and has a zone.
     pub fn zone_of_node(&self, node: NameHash) -> Option<NameHash> {
         Some(self.tables.zoned_nodes.pin().get(&node)?.zone)
+    }
+
+    /// The name of such a node.
+    pub fn name_of_node(&self, node: NameHash) -> Option<Box<str>> {
+        Some(self.tables.zoned_nodes.pin().get(&node)?.name.clone())
     }
 
     /// The allocatable CPU of such a node.

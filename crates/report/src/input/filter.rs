@@ -1,14 +1,18 @@
 //! Selects the Services of a report.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
-use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::parse::selector::Selector;
+use zonewise_hints::cluster::records::slice::Address;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 
 /// Each word of a search can cost a pass over all endpoints, so later words are ignored.
 const MAX_WORDS: usize = 8;
+
+/// The shortest part of a pod's name that finds it. The random end of many names contains `db`.
+const MIN_PART: usize = 3;
 
 /// Which Services to report. All conditions must hold.
 #[derive(Debug, Clone, Default)]
@@ -18,7 +22,7 @@ pub struct Filter {
     /// Only these Services, each as `name` or `namespace/name`. Empty selects all.
     pub names: Vec<String>,
     /// Only Services that each word finds, in any case. A word is a part of `namespace/name`, the
-    /// DNS name, or the whole name of a pod.
+    /// DNS name, a pod's address, or a part of a pod's name.
     pub text: Option<String>,
     /// Only Services with matching labels.
     pub selector: Option<Selector>,
@@ -77,6 +81,7 @@ fn finds(cluster: &Cluster, service: &str, word: &str) -> bool {
     service.to_lowercase().contains(word)
         || name == Some(split(service).1)
         || is_dns_name(service, word)
+        || has_address(cluster, service, word)
         || has_pod(cluster, service, word)
 }
 
@@ -93,15 +98,24 @@ fn is_dns_name(service: &str, word: &str) -> bool {
     first == name && is_in_namespace
 }
 
-/// The cache has only a hash of each pod's name, so a part of a name finds nothing.
-fn has_pod(cluster: &Cluster, service: &str, word: &str) -> bool {
-    let pod = match word.split_once('/') {
-        None => word,
-        Some((prefix, pod)) if prefix == "pod" || prefix == split(service).0 => pod,
-        Some(_) => return false,
+/// Accepts a port too, as in the log of a client.
+fn has_address(cluster: &Cluster, service: &str, word: &str) -> bool {
+    let with_port = word.parse::<SocketAddr>().map(|it| it.ip());
+    let Ok(ip) = with_port.or_else(|_| word.parse()) else {
+        return false;
     };
-    let wanted = Some(PodId::of(pod));
+    let wanted = Address::of(&ip.to_string());
     let state = cluster.service(service).unwrap_or_default();
     let mut endpoints = state.slices.iter().flat_map(|slice| &slice.endpoints);
-    endpoints.any(|endpoint| endpoint.pod == wanted)
+    endpoints.any(|endpoint| endpoint.address == wanted)
+}
+
+fn has_pod(cluster: &Cluster, service: &str, word: &str) -> bool {
+    let part = match word.split_once('/') {
+        None => word,
+        Some((prefix, part)) if prefix == "pod" || prefix == split(service).0 => part,
+        Some(_) => return false,
+    };
+    let is_found = |name: &String| name == part || (part.len() >= MIN_PART && name.contains(part));
+    cluster.pod_names(service).iter().any(is_found)
 }

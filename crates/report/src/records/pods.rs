@@ -7,6 +7,7 @@ use serde::Serialize;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::records::slice::{EndpointRecord, SliceRecord};
+use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::input::dead_pods::DeadPods;
 use zonewise_hints::decide::input::traffic::label;
 use zonewise_hints::planner::kube_proxy::TrafficMode;
@@ -37,9 +38,11 @@ pub struct PodGroup {
 
 #[derive(Debug, Serialize)]
 struct PodReport {
-    /// `None` if the pod has no sample.
-    name: Option<Box<str>>,
+    /// `None` if the endpoint names no pod.
+    name: Option<String>,
     address: String,
+    /// `None` unless the endpoint names a Node that exists and has a zone.
+    node: Option<Box<str>>,
     cores: Option<f64>,
     /// The share of its CPU capacity.
     cpu: Option<f64>,
@@ -57,16 +60,23 @@ struct Role {
 }
 
 impl Survey<'_> {
-    /// The endpoints of the Service `namespace/name`, with the names and the CPU in `readings`.
+    /// The endpoints of the Service `namespace/name`, with the CPU in `readings`.
     pub fn pod_groups(&self, service: &str, readings: &PodReadings) -> Vec<PodGroup> {
-        let by_type = self.by_address_type(service, |run| groups(run, readings));
+        let names = self.cluster.pod_names(service).into_iter();
+        let names = names.map(|name| (PodId::of(&name), name)).collect();
+        let by_type =
+            self.by_address_type(service, |run| groups(self.cluster, run, &names, readings));
         by_type.into_iter().flatten().collect()
     }
 }
 
-fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
-    let readings = readings.readings().map(|it| (PodId::of(&it.name), it));
-    let readings: HashMap<_, _> = readings.collect();
+fn groups(
+    cluster: &Cluster,
+    run: &DryRun<'_>,
+    names: &HashMap<PodId, String>,
+    readings: &PodReadings,
+) -> Vec<PodGroup> {
+    let readings: HashMap<_, _> = readings.readings().map(|it| (it.pod, it)).collect();
     let mut by_role = BTreeMap::<Role, Vec<PodReport>>::new();
     let capacity = run.snapshot.capacity();
     for (address, (endpoint, role)) in roles(run) {
@@ -78,8 +88,9 @@ fn groups(run: &DryRun<'_>, readings: &PodReadings) -> Vec<PodGroup> {
             reading
         };
         by_role.entry(role).or_default().push(PodReport {
-            name: reading.map(|it| it.name.as_str().into()),
+            name: endpoint.pod.and_then(|pod| names.get(&pod)).cloned(),
             address,
+            node: endpoint.node.and_then(|node| cluster.name_of_node(node)),
             cores: current.and_then(|it| it.cores),
             cpu: current.and_then(|it| it.fullness),
         });

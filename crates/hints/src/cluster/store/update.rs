@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::pod_names::PodNames;
 use crate::cluster::parse::selector::{HashedLabels, is_name};
 use crate::cluster::parse::wire::{EndpointSlice, Service, Wire as _};
 use crate::cluster::records::service::{ServiceRecord, is_exposed};
@@ -43,6 +44,7 @@ pub struct SliceUpdate {
     pub record: Arc<SliceRecord>,
     /// The zones of the endpoints that name a Node. The record has only their hashes.
     pub zones: ZoneNames,
+    pub pod_names: PodNames,
 }
 
 /// Names of zones, separated by spaces. Files have the updates of all slices in memory at once, and
@@ -72,6 +74,7 @@ impl SliceUpdate {
             has_malformed_labels: wire.metadata().is_none_or(|m| m.labels.is_malformed()),
             record: SliceRecord::read(wire).into(),
             zones: ZoneNames::read(wire),
+            pod_names: PodNames::read(wire),
         }
     }
 }

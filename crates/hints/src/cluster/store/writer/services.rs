@@ -83,6 +83,10 @@ impl Writer {
         let slice = Arc::make_mut(&mut record);
         self.ports.share(&mut slice.ports);
         self.port_numbers.share(&mut slice.port_numbers);
+        let pod_names = &self.cluster.tables.pod_names;
+        pod_names
+            .pin()
+            .insert(NameHash::of(&name), update.pod_names);
 
         // A change of the slice's label moves it to another Service, or to none.
         let previous_service = self.slices.insert(name.into(), service.clone()).flatten();
@@ -112,6 +116,8 @@ impl Writer {
 
     /// Removes an EndpointSlice by `namespace/name`.
     pub fn remove_slice(&mut self, full_name: &str) {
+        let hash = NameHash::of(full_name);
+        self.cluster.tables.pod_names.pin().remove(&hash);
         let Some(service) = self.slices.remove(full_name).flatten() else {
             return;
         };
