@@ -2,8 +2,8 @@
 //! the stored slices, whoever wrote them.
 //!
 //! An autoscaler or a rollout starts and ends a borrowing many times. All of that is one *rescue*,
-//! which ends once the Service has not borrowed for ten windows. Followers keep track too, so that
-//! a new leader repeats nothing.
+//! which ends once the Service has not borrowed for ten windows, or is switched off. Followers keep
+//! track too, so that a new leader repeats nothing.
 //!
 //! Events can be missing. A restart can lose the end of a rescue, a borrowing of a few seconds can
 //! go unseen, and one that begins while no replica leads has no Event for its start.
@@ -20,7 +20,7 @@ use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Net, Policy};
-use zonewise_hints::settings::Settings;
+use zonewise_hints::settings::{Mode, Settings};
 
 use self::borrowing::{Borrowing, BorrowingCause};
 use crate::published::Utilizations;
@@ -50,6 +50,7 @@ struct Rescue {
 pub struct Sighting {
     uid: Option<NameHash>,
     net: Option<Net>,
+    mode: Mode,
     borrowing: Option<Borrowing>,
     time: Timestamp,
     /// Whether the stored hints differ from the decided ones.
@@ -68,9 +69,11 @@ impl Sighting {
         time: Timestamp,
     ) -> Self {
         let snapshot = Snapshot::take(cluster, Some(service));
+        let policy = Policy::of(&snapshot, service, settings);
         Self {
             uid: NameHash::of_present(snapshot.service().and_then(|it| it.uid.as_deref())),
-            net: Policy::of(&snapshot, service, settings).net,
+            net: policy.net,
+            mode: policy.mode,
             borrowing: Borrowing::of(&snapshot, service, settings, &cpu.net_reading(service)),
             is_drifted: false,
             time,
@@ -114,6 +117,14 @@ impl Rescues {
         // The Service was deleted, and perhaps created again.
         if self.open.get(service).is_some_and(|it| it.uid != seen.uid) {
             self.open.remove(service);
+        }
+        if seen.mode == Mode::Off {
+            let rescue = self.open.remove(service)?;
+            return Some(RescueChange {
+                is_start: false,
+                time: rescue.quiet_since.unwrap_or(seen.time),
+                message: "The borrowing has ended, and the Service is switched off.".to_owned(),
+            });
         }
         let Some(rescue) = self.open.get_mut(service) else {
             return self.start(service, seen);

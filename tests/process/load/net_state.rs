@@ -165,6 +165,28 @@ async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timel
 }
 
 #[tokio::test]
+async fn switching_a_service_off_ends_its_borrowing_in_the_timeline() {
+    let (api, serve) = watching("300m", EVEN).await;
+    let newest = || {
+        let changes = status(&serve, "services/shop/web", "/timeline/changes");
+        let mut causes = changes
+            .as_array()?
+            .iter()
+            .filter_map(|it| it["cause"].as_str());
+        causes
+            .find(|it| it.starts_with("Borrowing"))
+            .map(str::to_owned)
+    };
+    set_borrowing(&api, true);
+    until("the start", newest, Some("BorrowingStarted".to_owned())).await;
+    report(&api, [150, 100, 130], "one");
+
+    annotate(&api, "zonewise.dev/mode", "Off");
+    until("the end", newest, Some("BorrowingEnded".to_owned())).await;
+    assert_eq!(rescues(&serve), [1.0]);
+}
+
+#[tokio::test]
 async fn a_restarted_leader_knows_of_a_rescue_and_does_not_repeat_its_event() {
     let api = covered();
     set_limit(&api, "300m");

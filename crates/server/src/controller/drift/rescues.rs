@@ -33,17 +33,21 @@ impl DriftController {
 
         if let Some(change) = loads.observe_rescue(name, seen)
             && self.term.number.is_some()
-            && evaluation.is_active()
         {
-            tracing::info!(service = &**name, "{}", change.message);
-            loads.add_rescue(name, change.clone());
-            let state = if change.is_start {
-                EventState::BorrowingStarted
-            } else {
-                EventState::BorrowingEnded
-            };
-            let uid = evaluation.service.as_ref()?.uid.as_ref()?;
-            self.deps.events.announce(name, uid, state, change.message);
+            // A timeline outlasts the mode `Active`, and must not show a borrowing without an end.
+            if evaluation.is_active() || !change.is_start {
+                loads.add_rescue(name, change.clone());
+            }
+            if evaluation.is_active() {
+                tracing::info!(service = &**name, "{}", change.message);
+                let state = if change.is_start {
+                    EventState::BorrowingStarted
+                } else {
+                    EventState::BorrowingEnded
+                };
+                let uid = evaluation.service.as_ref()?.uid.as_ref()?;
+                self.deps.events.announce(name, uid, state, change.message);
+            }
         }
         let wait = loads
             .next_sighting(name, has_help, now)?
