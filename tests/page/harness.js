@@ -73,20 +73,52 @@ async function start(args, pattern) {
 
 export const demo = (...args) => start(["demo", ...args], /Status page: http:\/\/(\S+)\//);
 
-/** Runs `zonewise serve` on `objects` until the test ends. `write` replaces them in its `file`. */
-export async function serve(test, objects, { address = "127.0.0.1:0", mode = "Active", flags = [] } = {}) {
+/**
+ * Runs `zonewise serve` until the test ends.
+ * @param {import("node:test").TestContext} test
+ * @param {(folder: string) => string[]} source prepares the input in the replica's folder, and returns its flags
+ * @param {{address?: string, mode?: string, flags?: string[]}} [options]
+ */
+async function startReplica(test, source, { address = "127.0.0.1:0", mode = "Active", flags = [] } = {}) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "zonewise-page-"));
-  const write = (items) => {
-    fs.writeFileSync(`${folder}/next`, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
-    fs.renameSync(`${folder}/next`, `${folder}/cluster.json`);
-  };
-  write(objects);
   run(["certs", "generate", "--dir", folder, "--dns", "localhost"]);
   const replica = await start([
-    "serve", `--from-files=${folder}/cluster.json`, `--tls-cert-file=${folder}/tls.crt`, `--tls-private-key-file=${folder}/tls.key`,
+    "serve", ...source(folder), `--tls-cert-file=${folder}/tls.crt`, `--tls-private-key-file=${folder}/tls.key`,
     "--webhook-bind-address=127.0.0.1:0", "--metrics-bind-address=127.0.0.1:0", `--status-bind-address=${address}`,
     "--shutdown-delay-duration=0s", `--mode=${mode}`, ...flags,
   ], / status=(\S+) /);
   test.after(() => replica.stop().then(() => fs.rmSync(folder, { recursive: true })));
-  return { ...replica, write, file: `${folder}/cluster.json` };
+  return replica;
+}
+
+/** Runs a replica on `objects`. `write` replaces them in its `file`. */
+export async function serve(test, objects, options) {
+  let file;
+  const write = (items) => {
+    fs.writeFileSync(`${file}.next`, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+    fs.renameSync(`${file}.next`, file);
+  };
+  const source = (folder) => {
+    file = `${folder}/cluster.json`;
+    write(objects);
+    return [`--from-files=${file}`];
+  };
+  return { ...(await startReplica(test, source, options)), write, file };
+}
+
+/**
+ * Runs a replica that watches the API server at this URL, and writes nothing to it.
+ * @param {import("node:test").TestContext} test
+ * @param {string} server
+ */
+export function watch(test, server) {
+  const kubeconfig = {
+    "current-context": "test",
+    contexts: [{ name: "test", context: { cluster: "test" } }],
+    clusters: [{ name: "test", cluster: { server } }],
+  };
+  return startReplica(test, (folder) => {
+    fs.writeFileSync(`${folder}/kubeconfig`, JSON.stringify(kubeconfig));
+    return [`--kubeconfig=${folder}/kubeconfig`, "--controller=false"];
+  });
 }

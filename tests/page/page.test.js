@@ -5,7 +5,8 @@ import fs from "node:fs";
 import { after, afterEach, test } from "node:test";
 import axe from "axe-core";
 import { Key } from "selenium-webdriver";
-import { ROOT, demo, emulate, eventually, run, serve, startBrowser } from "./harness.js";
+import { apiServer } from "./api-server.js";
+import { ROOT, demo, emulate, eventually, run, serve, startBrowser, watch } from "./harness.js";
 import { OVERLAP, annotate, hinted, node, nodes, service, slice, underNet } from "./objects.js";
 import { threeZones } from "./three-zones.js";
 
@@ -201,7 +202,7 @@ test("a Service changes while it is shown, and keeps focus, scroll and selection
   });
   replica.write(cluster(OVERLAP));
   await shows(".figures .value", ["33% → 73%", "even → +17%", "Overlap"]);
-  await shows(".history li", /^Hints .*\nNo hints /);
+  await shows(".history li", /^Hints .*\nNo hints: too few endpoints /);
   assert.deepEqual([await focused(), ...(await inPage(() => [scrollY, String(getSelection())]))], ["← Services", 50, "shop/web"]);
   replica.write(nodes());
   await shows(".empty", /This Service does not exist/);
@@ -258,8 +259,8 @@ test("twelve zones, differing ports and an overloaded endpoint", async (t) => {
 
 test("uneven pods get steps to move them, and the keyboard copies the snippet", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [4, 1, 1], { mode: OVERLAP })]));
-  await shows(".totals .value", ["33%", "Not measured", "Not measured"]);
-  await shows(".totals p", ["67% with pending hints"]);
+  await shows(".totals .value", ["0 of 1", "Not measured", "Not measured"]);
+  await shows(".totals p", ["In zone, weighed by pods: 33% (67% with pending hints)"]);
   await click("shop/web");
   await shows(".placement tbody tr", ["zone-a 4 2", "zone-b 1 2", "zone-c 1 2"]);
   await shows(".snippet", /matchLabelKeys/);
@@ -283,7 +284,7 @@ test("a dual-stack Service opens on the address type that has a problem", async 
 
 test("equal figures and zeros are left out", async (t) => {
   await open(await serve(t, [...nodes(), ...service("web", [1, 0, 0])]));
-  await shows(".totals > :first-child dd", ["33%", ""]);
+  await shows(".totals > :first-child dd", ["0 of 1", "In zone, weighed by pods: 33%"]);
   await shows(".tabs a", ["All", "Problems"]);
   await audit();
   await open(priced);
@@ -515,7 +516,7 @@ test("the safety net shows each Service's state, its fullest pod, and the remedy
   await click("shop/blind");
   await shows(".notice", /Fix: run metrics-server/);
   await shows(".opening code", ["zonewise check"]);
-  await shows(".group:first-child li", ["10.80.0.1", "10.80.0.2"]);
+  await shows(".group:first-child li", ["blind-0", "blind-1"]);
 
   await open(replica, "services/shop/rescued");
   await shows(".lead", /zone-c has 1 of 5 pods, and borrows 2 from zone-a/);
@@ -623,7 +624,7 @@ test("a remedy of the safety net has a command to copy", async (t) => {
 
 test("the demo's terminal and its page each say which moment and which weights they show", async () => {
   const printed = priced.output.replace(/\s+/g, " ");
-  assert.match(printed, /before the installation.*Traffic in zone: .* The page shows the sample later.*made-up bytes/);
+  assert.match(printed, /before the installation.*In zone, weighed by CPU: .* The page shows the sample later.*made-up bytes/);
   await open(priced);
   await shows(".notice", /^The sample, after the rescue\..*made-up bytes.*terminal is from before the installation/);
   await open(sample);
@@ -686,6 +687,85 @@ test("the page says that the files are invalid, until they are valid again", asy
   await audit();
   replica.write(cluster);
   await shows("header .badge, [role=alert] p", ["Live"]);
+});
+
+test("the page says since when its figures are old while the API server is away, and catches up", async (t) => {
+  const remaining = [...nodes(), ...service("web", [1, 1, 1])];
+  const api = await apiServer(t, [...remaining, ...service("deleted", [1, 1, 1])]);
+  const replica = await watch(t, api.url);
+  await open(replica, "?sort=name");
+  await shows(`header .badge, ${NAMES}`, ["Live", "shop/deleted", "shop/web"]);
+
+  const stopped = Date.now();
+  api.stop();
+  await shows("header .badge", ["Stale"]);
+  const { staleSince } = await (await fetch(`${replica.url}api/v1/summary`)).json();
+  assert.ok(Math.abs(Date.parse(staleSince) - stopped) < 4000, staleSince);
+  const clock = await inPage((since) => new Date(since).toLocaleTimeString().split(/\s/)[0], staleSince);
+  await shows("[role=alert]", new RegExp(`^The figures are old\\..*${clock}.*API server`));
+  await shows(NAMES, ["shop/deleted", "shop/web"]);
+
+  await api.start(remaining);
+  await shows(`header .badge, [role=alert] p, ${NAMES}`, ["Live", "shop/web"]);
+});
+
+test("the error of a proxy shows its status, and no error of the parser", async () => {
+  await open(sample);
+  await shows(NAMES, /checkout/);
+  for (const [body, status] of [["<html>Bad Gateway</html>", 502], ['{"message": "no upstream"}', 503], ["", 504]]) {
+    await inPage((body, status) => {
+      window.fetch = async () => new Response(body, { status });
+      document.dispatchEvent(new Event("visibilitychange"));
+    }, body, status);
+    await shows("[role=alert]", new RegExp(`^Connection lost: a proxy answers with status ${status} in place of zonewise\\.`));
+  }
+});
+
+test("the decisions of a Service are in words", async (t) => {
+  const cluster = (options) => [...nodes(), ...service("web", [2, 2, 2], options)];
+  const replica = await serve(t, cluster({ sameZone: true }));
+  await open(replica, "services/shop/web");
+  await shows("h1 + .badge", ["Left to Kubernetes"]);
+  replica.write(cluster());
+  await shows(".history .between > span", ["Left alone: not opted in", "Left alone: Kubernetes writes the hints"]);
+});
+
+test("without bytes, the totals lead with the local Services, and call no share traffic", async (t) => {
+  await open(await serve(t, [...nodes(), ...service("local", [2, 2, 2], { sameZone: true }), ...service("plain", [2, 2, 2])]));
+  await shows(".totals > :first-child", /^Local Services planned, at least 95% in zone 1 of 2 In zone, weighed by pods: 67% \(33% without hints\)$/);
+});
+
+test("a Service without a ready pod is a problem unless it is scaled to zero, and is never watched in green", async (t) => {
+  const [down, unready] = underNet("web", [1, 1, 1], null);
+  for (const endpoint of unready.endpoints) endpoint.conditions = { ready: false };
+  const replica = await serve(t, [...nodes(), down, unready], { flags: ["--safety-net"] });
+  await agrees(replica, true, /ready/);
+  await open(replica, "services/shop/web");
+  await shows(".group:first-child li", ["web-0 10.80.0.1"]);
+
+  replica.write([...nodes(), ...underNet("web", [0, 0, 0], null)]);
+  await open(replica);
+  await shows(".decision .quiet, .counts li", ["1 Without ready endpoints", "Without ready endpoints"]);
+});
+
+test("a verdict that could not judge the load is neither green nor a problem", async (t) => {
+  await open(await serve(t, [...nodes(), ...hinted("web", [2, 2, 2], null)]), "services/shop/web");
+  await shows(".verdict[data-tone=quiet]", /^(?!All is well)./);
+  await shows("h1 + .bad", []);
+});
+
+test("the search finds a pod that is not ready by its address and by a part of its name", async (t) => {
+  const [web, stored] = service("web", [1, 1, 1]);
+  Object.assign(stored.endpoints[0], { conditions: { ready: false }, targetRef: { kind: "Pod", name: "front-7db49-x2k9p" } });
+  const replica = await serve(t, [...nodes(), web, stored, ...service("other", [1, 1, 1], { port: 90 })]);
+  for (const text of ["10.80.0.1", "10.80.0.1:8080", "x2k9p", "pod/front-7db"]) {
+    await open(replica, `?search=${text}`);
+    await shows(NAMES, ["shop/web"]);
+  }
+  for (const text of ["10.80.0.11", "db"]) {
+    await open(replica, `?search=${text}`);
+    await shows(".empty b", ["No Service matches"]);
+  }
 });
 
 test("the orders by load follow the figures of their columns", async (t) => {
@@ -786,7 +866,7 @@ test("dead pods are a problem everywhere, and show their zone but no CPU", async
   const cluster = [...nodes().slice(0, 2), node("zone-c", "node-2", "Unknown"), web, stored, ...metrics];
   const replica = await serve(t, cluster);
   await open(replica, "services/shop/web");
-  await shows(".group:last-child", ["2 pods in zone-c Dead Serving no zone web-4 web-5"]);
+  await shows(".group:last-child", ["2 pods in zone-c Dead Serving no zone web-4 10.80.0.5 on node-2 web-5 10.80.0.6 on node-2"]);
   await shows(".group:has(.bar) h3", ["2 pods in zone-a", "2 pods in zone-b"]);
   await audit();
   await agrees(replica, true, /dead|NotReady/i);
@@ -794,7 +874,7 @@ test("dead pods are a problem everywhere, and show their zone but no CPU", async
   for (const endpoint of stored.endpoints.slice(4)) endpoint.conditions = { ready: false };
   replica.write(cluster);
   await open(replica, "services/shop/web");
-  await shows(".group:last-child", ["2 pods in zone-c Not ready Serving no zone web-4 web-5"]);
+  await shows(".group:last-child", ["2 pods in zone-c Not ready Serving no zone web-4 10.80.0.5 on node-2 web-5 10.80.0.6 on node-2"]);
 });
 
 test("pods are marked as dead even if the Service has no others", async (t) => {

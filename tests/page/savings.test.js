@@ -83,8 +83,8 @@ const saysOfPast = (pattern) => eventually(async () => assert.match((await texts
 
 test("without Prometheus, the overview has shares, and says how to get the past", async (t) => {
   await open(await serve(t, cluster()));
-  await showsRows(["calls 0% 67%", "shop 67% 0%", "All 33% 33%"]);
-  assert.match((await texts(ROWS))[0], /^Namespace Saving now With a connection age limit$/i);
+  await showsRows(["calls 0% +67%", "shop 67% 0%", "All 33% +33%"]);
+  assert.match((await texts(ROWS))[0], /^Namespace Saving now in zone With a connection age limit more in zone$/i);
   await saysOfPast(/prometheus\.url/);
 });
 
@@ -99,8 +99,8 @@ test("a gain that does not count yet is a second figure", async (t) => {
   });
   const replica = await serve(t, objects);
   await open(replica);
-  await showsRows(["shop 27% 40%"]);
-  assert.match((await texts(ROWS))[0], /^Namespace Saving now Planned, not yet counted$/i);
+  await showsRows(["shop 27% +40%"]);
+  assert.match((await texts(ROWS))[0], /^Namespace Saving now in zone Planned, not yet counted more in zone$/i);
 
   await browser.get(`${replica.url}#/services/shop/web`);
   await eventually(async () => assert.deepEqual((await texts("main")).join().match(/\S+ planned, not yet counted/g), ["40% planned, not yet counted"]));
@@ -109,7 +109,7 @@ test("a gain that does not count yet is a second figure", async (t) => {
 test("the overview says so if Prometheus does not scrape zonewise", async (t) => {
   await open(await serve(t, cluster(), { flags: [await prometheus(t, {})] }));
   await saysOfPast(/does not scrape zonewise.*serviceMonitor/);
-  await showsRows(["calls 0% 67%", "shop 67% 0%", "All 33% 33%"]);
+  await showsRows(["calls 0% +67%", "shop 67% 0%", "All 33% +33%"]);
 });
 
 test("the overview adds up the dollars of the days that Prometheus has", async (t) => {
@@ -123,11 +123,14 @@ test("the overview adds up the dollars of the days that Prometheus has", async (
   });
   await open(await serve(t, cluster(), { flags: [url, "--traffic-query=bytes"] }));
   // 10 MB/s cost $17.28 a day and $525.60 a month. Two thirds of them cross zones without hints.
-  await showsRows(["shop $35 $350 $0", "calls $0 $0 $35", "<i>old $20 $0 $0", "All $55 $350 $35"]);
+  await showsRows(["shop $35 $350 $0", "calls $0 $0 +$35", "<i>old $20 $0 $0", "All $55 $350 +$35"]);
+  assert.equal((await texts(ROWS))[0], "Namespace Saved in 4 days in total Saving now a month With a connection age limit more a month");
   await saysOfPast(/4 days of the last 30/);
 
   await emulate(browser, { width: 360 });
   assert.ok(await browser.executeScript(() => document.documentElement.scrollWidth <= innerWidth));
+  const lines = await browser.executeScript(() => [...document.querySelectorAll(".savings td a")].map((it) => it.getClientRects().length));
+  assert.deepEqual([...new Set(lines)], [1]);
   await browser.executeScript(axe.source);
   assert.deepEqual(await browser.executeScript("return axe.run().then((it) => it.violations.map(({ id }) => id))"), []);
 });
@@ -138,4 +141,38 @@ test("a link shows the Namespaces beyond the largest ten", async (t) => {
   await open(await serve(t, [...nodes(), ...teams.flat()]));
   await eventually(() => browser.findElement({ linkText: "Show 2 more Namespaces" }).click());
   await eventually(async () => assert.equal((await texts(ROWS)).length, 14));
+});
+
+test("Services that have not opted in have a column, and each figure links to its Services", async (t) => {
+  const plain = service("plain", [2, 2, 2]);
+  plain[1].metadata.labels["endpointslice.kubernetes.io/managed-by"] = "endpointslice-controller.k8s.io";
+  await open(await serve(t, [...cluster(), ...plain, ...inNamespace("blog", plain)]));
+  await showsRows(["shop 33% +33% 0%", "blog 0% +67% 0%", "calls 0% 0% +67%", "All 17% +33% +17%"]);
+
+  /** @type {(query: string, names: string[]) => Promise<void>} */
+  const leadsTo = async (query, names) => {
+    await browser.findElement({ css: `.savings a[href="#/?${query}"]` }).click();
+    await eventually(async () => assert.deepEqual(await texts(".results:not([aria-busy]) tbody th"), names));
+  };
+  await leadsTo("saving=optIn", ["blog/plain", "shop/plain"]);
+  await leadsTo("saving=connectionAge", ["calls/orders"]);
+  await leadsTo("saving=now&namespace=shop", ["shop/web"]);
+  assert.deepEqual(await texts(".tabs [aria-current]"), ["Saving now in shop"]);
+  await browser.findElement({ linkText: "All" }).click();
+  await eventually(async () => assert.equal((await texts(".services tbody th")).length, 4));
+});
+
+test("the page asks again for savings that are older than the summary", async (t) => {
+  const replica = await serve(t, cluster());
+  await open(replica);
+  await showsRows(["calls 0% +67%", "shop 67% 0%", "All 33% +33%"]);
+  // In a large cluster, the replica repeats its last answer for a while.
+  await browser.executeScript(async () => {
+    const realFetch = fetch;
+    const old = await (await fetch("api/v1/savings")).text();
+    let repeats = 2;
+    window.fetch = async (url, options) => (String(url).endsWith("/savings") && repeats-- > 0 ? new Response(old) : realFetch(url, options));
+  });
+  replica.write(cluster().filter((it) => it.metadata.namespace !== "calls"));
+  await showsRows(["shop 67%"]);
 });

@@ -63,7 +63,10 @@ pub fn build(config: Config) -> Result<Running, StartError> {
         .start(&app, ports, &mut registry, &mut tasks)?;
 
     let controller = match upkeep {
-        Upkeep::Controller(config) => config.start(&status, &drain, &mut registry, &mut tasks),
+        Upkeep::Controller(config, gaps) => {
+            status.watch_gaps.get_or_init(|| gaps);
+            config.start(&status, &drain, &mut registry, &mut tasks)
+        }
         Upkeep::Files(files) => {
             tasks.spawn("the file watch", files.run(status));
             None

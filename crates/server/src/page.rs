@@ -29,6 +29,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/parts.js", SCRIPT, include_str!("page/parts.js")),
     ("/placement.js", SCRIPT, include_str!("page/placement.js")),
     ("/pods.js", SCRIPT, include_str!("page/pods.js")),
+    ("/reasons.js", SCRIPT, include_str!("page/reasons.js")),
     ("/savings.js", SCRIPT, include_str!("page/savings.js")),
     ("/service.js", SCRIPT, include_str!("page/service.js")),
     ("/timeline.js", SCRIPT, include_str!("page/timeline.js")),
@@ -43,4 +44,17 @@ pub fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
         router = router.route(path, get((headers, text)));
     }
     router
+}
+
+#[cfg(test)]
+mod tests {
+    use zonewise_hints::planner::reason::Reason;
+
+    #[test]
+    fn the_page_has_words_for_every_reason() {
+        let script = include_str!("page/reasons.js");
+        for name in Reason::names() {
+            assert!(script.contains(&format!("\n  {name}: ")), "{name}");
+        }
+    }
 }

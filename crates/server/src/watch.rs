@@ -13,13 +13,14 @@
 //! The watches run on the main thread. malloc has an arena for each thread, so a task that moves between threads leaves
 //! holes in each.
 
+mod gaps;
 mod revision;
 
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt as _;
+use futures::{FutureExt as _, StreamExt as _};
 use jiff::Timestamp;
 use kube::api::{ListParams, WatchEvent, WatchParams};
 use kube::{Api, Client};
@@ -28,13 +29,14 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use zonewise_client::api::{
     ApiError, Backoff, GONE, MAX_SILENCE, PAGE_TIMEOUT, Pager, WireObject, call_within,
 };
 use zonewise_hints::cluster::parse::wire::Wire;
 use zonewise_hints::cluster::store::{Cluster, Resource, Writer};
 
+pub(crate) use self::gaps::WatchGaps;
 use crate::telemetry::Labels;
 
 /// The default `timeoutSeconds` of a watch, and the most that fits in [`MAX_SILENCE`].
@@ -49,7 +51,8 @@ fn max_silence(timeout_seconds: u32) -> Duration {
 /// Objects per page of a list. The last page leaves holes in the heap, so pages are small.
 const PAGE_SIZE: u32 = 50;
 
-/// If a watch ends within this time without a new resourceVersion, the reflector backs off.
+/// If a watch ends within this time without a new resourceVersion, the reflector backs off. One that
+/// lasts longer counts as working, because a refusal arrives as the first event.
 const SHORT_WATCH: Duration = Duration::from_secs(1);
 
 /// Labelled by `resource`.
@@ -69,6 +72,7 @@ struct Watches {
     client: Client,
     changes: mpsc::Sender<StoreUpdate>,
     metrics: Arc<WatchMetrics>,
+    gaps: Arc<WatchGaps>,
     timeout_seconds: u32,
 }
 
@@ -129,6 +133,7 @@ where
         loop {
             let before = version.clone();
             let started = Instant::now();
+            self.watches.gaps.open(self.resource, Timestamp::now());
             // The check runs beside each watch, so that a slow list delays no event.
             let result = tokio::select! {
                 result = self.watch(&mut version) => result,
@@ -150,6 +155,7 @@ where
             }
             match result {
                 Ok(()) if advanced || started.elapsed() >= SHORT_WATCH => {
+                    self.watches.gaps.close(self.resource);
                     failures = Failures::default();
                 }
                 // A watch that ends at once without progress would otherwise be reopened in a tight loop.
@@ -223,11 +229,24 @@ where
         let watch = call_within(PAGE_TIMEOUT, self.api.watch(&parameters, version)).await?;
         let mut events = std::pin::pin!(watch);
         let silence = max_silence(self.watches.timeout_seconds);
+        let mut has_lasted = std::pin::pin!(sleep(SHORT_WATCH).fuse());
+        let gaps = &self.watches.gaps;
         loop {
-            let event = match timeout(silence, events.next()).await {
+            let next = tokio::select! {
+                next = timeout(silence, events.next()) => next,
+                () = &mut has_lasted => {
+                    gaps.close(self.resource);
+                    continue;
+                }
+            };
+            let event = match next {
                 Ok(Some(event)) => event?,
                 Ok(None) => return Ok(()),
-                Err(_) => return Err(ApiError::timeout(silence)),
+                Err(_) => {
+                    // The connection may have broken right after the last event.
+                    gaps.open(self.resource, Timestamp::now() - silence);
+                    return Err(ApiError::timeout(silence));
+                }
             };
             match event {
                 WatchEvent::Added(object) | WatchEvent::Modified(object) => {
@@ -275,6 +294,7 @@ where
     }
 
     fn report_failure(&self, call: &str, error: &ApiError) {
+        self.watches.gaps.open(self.resource, Timestamp::now());
         let resource = self.resource.as_str();
         let errors = &self.watches.metrics.errors;
         errors.get_or_create(&[("resource", resource)]).inc();
@@ -321,6 +341,7 @@ pub(crate) async fn run(
     client: Client,
     writer: Writer,
     metrics: Arc<WatchMetrics>,
+    gaps: Arc<WatchGaps>,
     timeout_seconds: u32,
 ) {
     let (changes, receiver) = mpsc::channel(PAGE_SIZE as usize);
@@ -328,6 +349,7 @@ pub(crate) async fn run(
         client,
         changes,
         metrics,
+        gaps,
         timeout_seconds,
     };
     tokio::select! {
@@ -388,7 +410,7 @@ async fn write(mut writer: Writer, mut changes: mpsc::Receiver<StoreUpdate>) {
                     change(&mut writer, Timestamp::now());
                 }
             }
-            () = tokio::time::sleep(wake.unwrap_or_default()), if wake.is_some() => {}
+            () = sleep(wake.unwrap_or_default()), if wake.is_some() => {}
         }
     }
 }
@@ -399,6 +421,6 @@ const MAX_BATCH: usize = 1000;
 /// Waits until every resource has been listed.
 pub(crate) async fn wait_for_sync(cluster: &Cluster) {
     while !cluster.all_synced() {
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        sleep(Duration::from_millis(100)).await;
     }
 }

@@ -40,12 +40,15 @@ pub struct StateCount {
 
 /// The facts behind a row's badge on the page.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "independent keys of the API")]
 pub struct RowState {
     net: Option<NetState>,
     category: Category,
     preview: bool,
     changes: bool,
     problem: bool,
+    has_ready_pod: bool,
 }
 
 impl RowState {
@@ -56,6 +59,7 @@ impl RowState {
             preview: row.is_preview(),
             changes: row.changes,
             problem: row.problem,
+            has_ready_pod: row.ready_endpoints > 0,
         }
     }
 }

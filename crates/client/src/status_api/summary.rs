@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::records::rewrites::Rewrites;
 use zonewise_hints::settings::Mode;
@@ -41,9 +42,12 @@ pub struct ReplicaSummary {
     /// Only the page reads this.
     #[serde(skip_deserializing)]
     pub services_with_lent_pods: usize,
-    /// Why the files of `--from-files` can't be read. All figures are then those of the last read.
+    /// Why the replica can't read the cluster or its files. All figures are then those of the last read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub input_problem: Option<Arc<String>>,
+    /// Since when the replica has missed changes of the cluster. Absent for files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stale_since: Option<Time>,
     pub failing_services: Vec<Arc<str>>,
     /// Absent unless a zone is isolated.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -7,10 +7,10 @@
 //! in zone, which is a mean of 30 %. If all of its bytes would cost $73 a month, they cost $2.40 a
 //! day, and the sum is 5 × 60 % × $2.40 = $7.20.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::split;
 use zonewise_hints::picks::{Sizes, WeightBasis};
 
@@ -63,7 +63,10 @@ pub struct Gains {
     pub now: Gain,
     /// What those hints plan on top, and what does not count yet.
     pub uncounted: Gain,
-    /// The most that a limit on the age of connections would add.
+    /// The most that opt-ins would add. A plan has none left, because it includes them.
+    #[serde(skip_serializing_if = "is_nothing")]
+    pub opt_in: Gain,
+    /// The same for a limit on the age of connections.
     pub connection_age: Gain,
     /// The same for a setting that makes the data plane follow hints safely.
     pub data_plane: Gain,
@@ -72,6 +75,19 @@ pub struct Gains {
     /// The part of all traffic that these Services have.
     #[serde(skip)]
     weight: f64,
+}
+
+/// One of the [`Gains`], named as its key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum GainKind {
+    Past,
+    Now,
+    Uncounted,
+    OptIn,
+    ConnectionAge,
+    DataPlane,
+    MorePods,
 }
 
 /// The figures of one Namespace.
@@ -96,6 +112,9 @@ pub struct SavingReport {
     pub total: Gains,
     /// Those with any figure, the largest first.
     pub namespaces: Vec<NamespaceGains>,
+    /// The `namespace/name` of the Services that add to each figure.
+    #[serde(skip)]
+    services: BTreeMap<GainKind, BTreeSet<Box<str>>>,
 }
 
 /// The part of one Service.
@@ -106,6 +125,12 @@ struct Entry {
 }
 
 impl SavingReport {
+    /// Whether the Service `namespace/name` adds to the figures of this `kind`.
+    pub fn counts(&self, kind: GainKind, service: &str) -> bool {
+        let services = self.services.get(&kind);
+        services.is_some_and(|it| it.contains(service))
+    }
+
     /// For a replica, which has no plan. Each Service comes with its rows and its credit.
     pub fn of_replica(
         survey: &Survey<'_>,
@@ -158,10 +183,17 @@ impl SavingReport {
         };
         let mut namespaces: BTreeMap<String, Gains> = BTreeMap::new();
         report.total = empty;
-        let mut add = |service: &str, gains: Gains| {
+        let mut add = |service: &str, mut gains: Gains| {
             let namespace = namespaces.entry(split(service).0.to_owned());
             namespace.or_insert(empty).add(&gains);
             report.total.add(&gains);
+            for (kind, _) in gains.all().filter(|(_, gain)| gain.is_any()) {
+                report
+                    .services
+                    .entry(kind)
+                    .or_default()
+                    .insert(service.into());
+            }
         };
 
         for entry in entries {
@@ -227,6 +259,7 @@ impl Entry {
         };
         if let Some((work, share)) = self.prospect {
             let gain = match work {
+                Work::OptIn => &mut gains.opt_in,
                 Work::ConnectionAge => &mut gains.connection_age,
                 Work::DataPlane => &mut gains.data_plane,
                 Work::MorePods => &mut gains.more_pods,
@@ -245,21 +278,27 @@ impl Gain {
     }
 }
 
+fn is_nothing(gain: &Gain) -> bool {
+    !gain.is_any()
+}
+
 impl Gains {
-    fn all(&mut self) -> impl Iterator<Item = &mut Gain> {
+    fn all(&mut self) -> impl Iterator<Item = (GainKind, &mut Gain)> {
         let always = [
-            &mut self.now,
-            &mut self.uncounted,
-            &mut self.connection_age,
-            &mut self.data_plane,
-            &mut self.more_pods,
+            (GainKind::Now, &mut self.now),
+            (GainKind::Uncounted, &mut self.uncounted),
+            (GainKind::OptIn, &mut self.opt_in),
+            (GainKind::ConnectionAge, &mut self.connection_age),
+            (GainKind::DataPlane, &mut self.data_plane),
+            (GainKind::MorePods, &mut self.more_pods),
         ];
-        always.into_iter().chain(&mut self.past)
+        let past = self.past.as_mut().map(|it| (GainKind::Past, it));
+        always.into_iter().chain(past)
     }
 
     fn add(&mut self, other: &Self) {
         self.weight += other.weight;
-        for (sum, part) in self.all().zip({ *other }.all()) {
+        for ((_, sum), (_, part)) in self.all().zip({ *other }.all()) {
             sum.in_zone += part.in_zone;
             if let Some(dollars) = part.dollars {
                 *sum.dollars.get_or_insert_default() += dollars;
@@ -268,14 +307,14 @@ impl Gains {
     }
 
     fn has_any(mut self) -> bool {
-        self.all().any(|it| it.is_any())
+        self.all().any(|(_, gain)| gain.is_any())
     }
 
     /// Turns the parts of all traffic into parts of the traffic of these Services.
     fn of_own_traffic(mut self) -> Self {
         let weight = self.weight;
         if weight > 0.0 {
-            for gain in self.all() {
+            for (_, gain) in self.all() {
                 gain.in_zone /= weight;
             }
         }

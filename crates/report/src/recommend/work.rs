@@ -30,6 +30,8 @@ pub(super) enum Work {
     MorePods,
     DataPlane,
     ConnectionAge,
+    /// Nothing but an opt-in. Any other work includes one.
+    OptIn,
 }
 
 /// The work, and the part of the Service's traffic that it would also keep in zone.
@@ -49,7 +51,8 @@ pub(super) fn after_plan(survey: &Survey<'_>, choice: &Choice) -> Option<Prospec
     if verdict.action != Action::None {
         return None;
     }
-    let work = service.work()?;
+    // The plan has every opt-in that is safe.
+    let work = service.work().filter(|it| *it != Work::OptIn)?;
     // Without samples, nothing shows that the pods are what holds it back.
     if work == Work::MorePods && verdict.why_no_action == Some(WhyNoAction::NoData) {
         return None;
@@ -57,11 +60,8 @@ pub(super) fn after_plan(survey: &Survey<'_>, choice: &Choice) -> Option<Prospec
     service.gain(work, end)
 }
 
-/// Counts from where the load loop takes an opted-in Service by itself.
+/// Counts from where the load loop takes a Service by itself.
 pub(super) fn after_loop(survey: &Survey<'_>, row: &ServiceRow) -> Option<Prospect> {
-    if row.category == Category::NotOptedIn {
-        return None;
-    }
     let name = row.key();
     let service = Candidate::new(survey, &name, row)?;
     let work = service.work()?;
@@ -164,6 +164,9 @@ impl<'a> Candidate<'a> {
         }
         let now = self.row.now.in_zone_share?;
         let would_gain = self.planned().is_some_and(|it| it - now >= MIN_CHANGE);
+        if would_gain && self.row.category == Category::NotOptedIn {
+            return Some(Work::OptIn);
+        }
         let lacks_zones = routed_endpoints(self.snapshot.service()?).any(|it| it.zone.is_none());
         if would_gain
             || lacks_zones

@@ -11,7 +11,7 @@ use super::error::StartError;
 use super::tasks::Tasks;
 use crate::admin;
 use crate::file_sync::FileSync;
-use crate::watch::{self, WatchMetrics};
+use crate::watch::{self, WatchGaps, WatchMetrics};
 
 pub enum Source {
     /// Watches the cluster that the controller is connected to.
@@ -32,7 +32,7 @@ pub enum Source {
 
 /// The part of a source that starts once the status API has its state.
 pub(super) enum Upkeep {
-    Controller(Box<ControllerConfig>),
+    Controller(Box<ControllerConfig>, Arc<WatchGaps>),
     Files(Box<FileSync>),
     Nothing,
 }
@@ -54,10 +54,12 @@ impl Source {
                 let writer = Writer::with_options(options);
                 let client = controller.connection.client.clone();
                 let cluster = writer.cluster();
-                let watch = watch::run(client, writer, watches.clone(), watch_seconds);
+                let gaps = Arc::new(WatchGaps::default());
+                let watch =
+                    watch::run(client, writer, watches.clone(), gaps.clone(), watch_seconds);
                 // malloc has an arena for each thread. If the task moved between threads, the cache would leave holes in each.
                 tasks.spawn_local("the cluster watch", watch);
-                (cluster, Upkeep::Controller(controller))
+                (cluster, Upkeep::Controller(controller, gaps))
             }
             Self::Files { paths, options } => {
                 let files = FileSync::read(paths, options)?;

@@ -58,6 +58,9 @@ export function alerts({ summary, error, isLate, updated }) {
   if (error) return notice("Connection lost:", `${error}. The page keeps trying.${age}`);
   if (isLate) return notice("No answer yet.", `The page is waiting for zonewise.${age}`);
   const problem = summary?.inputProblem;
+  if (summary?.staleSince) {
+    return notice(summary.synced ? `The figures are old. They are from ${localTime(summary.staleSince)}.` : "There are no figures yet.", problem);
+  }
   return problem && notice("The files can't be read.", `The figures are those of the last valid files. ${problem}`);
 }
 

@@ -6,6 +6,8 @@ import { measuredCell } from "./measured.js";
 import { hasFullest, stateBadge, stateLabel } from "./net.js";
 import { PAGE_SIZE, lastOffset, pager } from "./pager.js";
 import { bar, count, decided, decidedChanges, empty, heuristic, number, serviceName, servicePath } from "./parts.js";
+import { reasonInWords } from "./reasons.js";
+import { savingFilter } from "./savings.js";
 
 /**
  * @typedef {import("./main.js").App} App
@@ -48,7 +50,7 @@ const COLUMNS = [
 ];
 
 /** The parameters that the tabs set. */
-const TABS = ["problems", "borrowing", "unprotected", "neededHelp", "lentPods", "category"];
+const TABS = ["problems", "borrowing", "unprotected", "neededHelp", "lentPods", "category", "saving"];
 
 /** The API gets these parameters of the address. Others could change the form of its answer. */
 const PARAMETERS = [...TABS, "search", "namespace", "names", "labelSelector", "sort", "reverse", "offset"];
@@ -95,7 +97,9 @@ function counts(all, page) {
 function controls(app) {
   const { params, summary } = app;
   const { search = "", sort = "problems" } = params;
-  const reset = Object.fromEntries([...TABS, "offset"].map((name) => [name, null]));
+  // A link of the savings also selects its Namespace.
+  const saving = savingFilter(params);
+  const reset = Object.fromEntries([...TABS, "offset", ...(saving ? ["namespace"] : [])].map((name) => [name, null]));
   /** @type {(label: string, name: string, value: string, total?: number, isOffered?: unknown) => unknown} */
   const tab = (label, name, value, total, isOffered = total) => Boolean(isOffered || params[name] === value) &&
     h("a", { href: app.href({ ...reset, [name]: value }), "aria-current": params[name] === value },
@@ -115,9 +119,10 @@ function controls(app) {
       tab("Had busy pods", "neededHelp", "true", helped?.services, Boolean(helped)),
       tab("Lent pods", "lentPods", "true", summary.servicesWithLentPods),
       tab("Skipped", "category", "Skipped", categories.Skipped),
-      tab("Switched off", "category", "SwitchedOff", categories.SwitchedOff)),
+      tab("Switched off", "category", "SwitchedOff", categories.SwitchedOff),
+      saving && h("a", { href: app.href({ offset: null }), "aria-current": true }, saving)),
     h("div.inline.controls.query",
-      h("input", { type: "search", value: search, oninput, placeholder: "Service or pod", "aria-label": "Search by Service or pod" }),
+      h("input", { type: "search", value: search, oninput, placeholder: "Service, pod or address", "aria-label": "Search by Service, pod or address" }),
       h("select", { value: sort, onchange, "aria-label": "Order" },
         Object.entries(SORTS).map(([value, [label]]) => h("option", { value }, label)))));
 }
@@ -191,7 +196,7 @@ function row(service, isMeasured) {
     h("td", { "data-label": "In zone" }, bar(decided(service).inZoneShare), inZone),
     isMeasured && measuredCell(service),
     h("td", { "data-label": "Planned" }, hasFullest(service) ? "–" : load),
-    h("td.why", service.problem && h("p.badge.bad", "Problem"), service.why));
+    h("td.why", service.problem && h("p.badge.bad", "Problem"), reasonInWords(service.why)));
 }
 
 /**

@@ -81,7 +81,10 @@ async function get(url, signal) {
   const response = await fetch(`api/v1/${url}`, options).catch(() => {
     throw new Error("zonewise does not answer; check that it still runs");
   });
-  const body = JSON.parse(await response.text(), localized);
+  const body = await response.text().then((text) => JSON.parse(text, localized)).catch(() => null);
+  if (!body || (!response.ok && typeof body.error !== "string")) {
+    throw new Error(response.ok ? "the answer is incomplete, or not from zonewise" : `a proxy answers with status ${response.status} in place of zonewise`);
+  }
   if (response.ok || (url !== "summary" && [400, 404, 500].includes(response.status))) return { ...body, status: response.status };
   throw new Error(body.error);
 }
@@ -94,13 +97,41 @@ function expectAnswer() {
   });
 }
 
+/**
+ * The API can give an answer that is older than the summary. It has its own version, so that the
+ * next poll asks again.
+ * @param {string} url
+ * @param {{replica: {name: string}, generation: number}} summary
+ * @param {AbortSignal} signal
+ */
+async function getAnswer(url, { replica, generation }, signal) {
+  const body = await get(url, signal);
+  return { url, version: `${replica.name} ${body.generation ?? generation}`, body };
+}
+
+let isLoadingSavings = false;
+
+/**
+ * The savings plan every Service, which takes seconds in a large cluster. So the poll does not wait for them.
+ * @param {Parameters<typeof getAnswer>[1]} summary
+ */
+async function loadSavings(summary) {
+  if (isLoadingSavings) return;
+  isLoadingSavings = true;
+  // After a failure, the card disappears until a later poll succeeds.
+  app.answers.savings = await getAnswer("savings", summary, AbortSignal.timeout(TIMEOUT_MS)).catch(() => undefined);
+  isLoadingSavings = false;
+  draw();
+}
+
 async function poll(signal) {
   try {
     const summary = await get("summary", signal);
     const version = `${summary.replica.name} ${summary.generation}`;
     const isStale = ([name, url]) => app.error || app.answers[name]?.url !== url || app.answers[name].version !== version;
     const stale = Object.entries(summary.synced ? view().requests(app) : {}).filter(isStale);
-    const answers = await Promise.all(stale.map(async ([name, url]) => [name, { url, version, body: await get(url, signal) }]));
+    const answers = await Promise.all(stale.map(async ([name, url]) => [name, await getAnswer(url, summary, signal)]));
+    if (summary.synced && view() === overview && isStale(["savings", "savings"])) loadSavings(summary);
     Object.assign(app.answers, Object.fromEntries(answers));
     Object.assign(app, { summary, error: null, updated: new Date() });
     expectAnswer();

@@ -22,6 +22,7 @@ import { command, count, figure, notice, number, share, shortTime } from "./part
  * @property {string} category
  * @property {boolean} preview whether the mode keeps zonewise from writing
  * @property {boolean} changes
+ * @property {boolean} hasReadyPod
  */
 
 /**
@@ -44,16 +45,17 @@ const CATEGORIES = {
  * The state of a Service that the net covers, and the category of any other.
  * @param {State} state
  */
-export function stateLabel({ net, category, preview, changes }) {
+export function stateLabel({ net, category, preview, changes, hasReadyPod }) {
+  if (net === "Watching" && !hasReadyPod) return CATEGORIES.Idle;
   if (net) return net;
   if (category === "Stripped" && !changes) return "No hints";
   const label = CATEGORIES[category] ?? category;
   return preview ? `Would be ${label.toLowerCase()}` : label;
 }
 
-/** @param {Omit<State, "net" | "preview"> & { problem: boolean, safetyNet?: Net, labels?: { preview?: boolean } }} row */
+/** @param {Omit<State, "net" | "preview" | "hasReadyPod"> & { problem: boolean, readyEndpoints: number, safetyNet?: Net, labels?: { preview?: boolean } }} row */
 export function stateBadge(row) {
-  const label = stateLabel({ ...row, net: row.safetyNet?.state, preview: Boolean(row.labels?.preview) });
+  const label = stateLabel({ ...row, net: row.safetyNet?.state, preview: Boolean(row.labels?.preview), hasReadyPod: row.readyEndpoints > 0 });
   return h(`span.badge.${row.problem ? "bad" : TONES[label] ?? "quiet"}`, label);
 }
 

@@ -7,11 +7,11 @@ import { list, listRequest } from "./list.js";
 import { holdNotices, measuredTotal, neededHelpTotal, sourceNotice } from "./measured.js";
 import { totalCosts, trafficNotice } from "./money.js";
 import { netTotal } from "./net.js";
-import { bar, count, figure, otherStages, share } from "./parts.js";
+import { WEIGHINGS, bar, count, figure, number, otherStages, share } from "./parts.js";
 import { savingsCard } from "./savings.js";
 
 export const overview = {
-  requests: (app) => ({ list: listRequest(app), savings: "savings" }),
+  requests: (app) => ({ list: listRequest(app) }),
   draw: (app) => [
     h("h1", { tabindex: -1 }, "Traffic that stays in its zone"),
     sampleNotice(app.summary),
@@ -32,13 +32,16 @@ function totals(summary) {
   return [h("dl.figures.totals", figures), costs.basis];
 }
 
-/** @type {Record<string, string>} */
-const WEIGHINGS = { Bytes: "bytes", Cpu: "CPU", Pods: "pods" };
-
-function inZoneTotal({ totals: { weighedBy, unweighed, ...planned } }) {
+/** CPU and pods can be far from the bytes, so a share by them is not called traffic, and a count leads. */
+function inZoneTotal({ totals: { weighedBy, unweighed, localServices, services, ...planned } }) {
   const shares = Object.fromEntries(["withoutHints", "now", "after"].map((stage) => [stage, planned[stage]?.inZoneShare]));
   const basis = WEIGHINGS[weighedBy];
-  return figure(["Traffic in zone", h("span.muted", ` planned, by ${basis}`)], share(shares.now), bar(shares.now),
-    h("p", shares.now == null ? "No traffic to plan" : otherStages(shares, share)),
-    unweighed > 0 && h("p", `Leaves out ${count(unweighed, "Service")} without ${basis}.`));
+  const others = otherStages(shares, share);
+  const leftOut = unweighed > 0 && h("p", `Leaves out ${count(unweighed, "Service")} without ${basis}.`);
+  if (weighedBy === "Bytes") {
+    return figure(["Traffic in zone", h("span.muted", " planned, by bytes")], share(shares.now), bar(shares.now),
+      h("p", shares.now == null ? "No traffic to plan" : others), leftOut);
+  }
+  return figure(["Local Services", h("span.muted", " planned, at least 95% in zone")], `${number(localServices)} of ${number(services)}`,
+    shares.now != null && h("p", `In zone, weighed by ${basis}: ${share(shares.now)}${others && ` (${others})`}`), leftOut);
 }

@@ -10,6 +10,12 @@ export const number = (value) => value.toLocaleString("en");
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 export const portList = (ports) => ports.map((port) => port || "(unnamed)").join(", ");
 
+/**
+ * What a total weighs the Services by.
+ * @type {Record<string, string>}
+ */
+export const WEIGHINGS = { Bytes: "bytes", Cpu: "CPU", Pods: "pods" };
+
 /** A threshold is a setting, so it keeps its decimals. */
 export const setting = (threshold) => `${number(threshold * 100)}%`;
 

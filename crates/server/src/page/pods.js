@@ -7,7 +7,7 @@ import { bar, card, count, number, share } from "./parts.js";
 
 /**
  * @typedef {import("./main.js").App} App
- * @typedef {{ name: string | null, address: string, cores: number | null, cpu: number | null }} Pod
+ * @typedef {{ name: string | null, address: string, node: string | null, cores: number | null, cpu: number | null }} Pod
  * @typedef {object} Group
  * @property {string} addressType
  * @property {string | null} zone
@@ -38,7 +38,6 @@ export function podsCard(addressType, { podGroups, capacityAssumed }, app) {
     pods.some((pod) => pod.cpu != null) && "A bar is a pod's share of its CPU capacity.",
     capacityAssumed && "That capacity is a guess.",
     pods.some((pod) => pod.cores != null && pod.cpu == null) && "A pod of unknown capacity shows only the CPU that it uses.",
-    pods.some((pod) => !pod.name) && "A pod that is not measured shows only its address.",
   ];
   return card("Pods", sentences.filter(Boolean).join(" "), h("div.groups", groups.map((it) => group(it, app))));
 }
@@ -63,16 +62,21 @@ function group({ zone, ready, dead, serves, lentTo, pods }, app) {
       dead && h("span.badge.bad", "Dead"),
       lentTo.length > 0 && h("span.badge.warn", `Lent to ${lentTo.join(", ")}`)),
     h("p.hint", `Serving ${serves.join(", ") || "no zone"}`),
-    h("ul", shown.map(pod)),
+    h("ul", shown.map((it) => pod(it, dead || !ready))),
     isOpen && pager("Pods", offset, pods.length, (target) => app.replace({ offset: target })),
     isLarge && h("button", { onclick: toggle }, isOpen ? "Show fewer" : `Show all ${number(pods.length)}`));
 }
 
-/** @param {Pod} pod */
-function pod({ name, address, cores, cpu }) {
+/**
+ * @param {Pod} pod
+ * @param {boolean} isDown whether it is dead or not ready, so that the user needs to find it
+ */
+function pod({ name, address, node, cores, cpu }, isDown) {
+  const place = [name && address, node && `on ${node}`].filter(Boolean).join(" ");
   return h("li", { key: address, "data-busy": cpu != null && cpu >= BUSY },
     h("div.between",
-      h("bdi", { title: address }, name ?? address),
+      h("bdi", { title: place || null }, name ?? address),
       h("span", cores != null && h("span.hint", `${Math.round(cores * 1000)}m `), cpu != null && h("b", share(cpu)))),
+    isDown && place && h("p.hint", place),
     cpu != null && bar(Math.min(cpu, 1)));
 }

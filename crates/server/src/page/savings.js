@@ -3,35 +3,60 @@
 
 import { h } from "./dom.js";
 import { cost } from "./money.js";
-import { card, count, share } from "./parts.js";
+import { WEIGHINGS, card, count, share } from "./parts.js";
 
 /**
  * @typedef {{inZone: number, dollars: number | null}} Gain
- * @typedef {{past: Gain | null, now: Gain, uncounted: Gain, connectionAge: Gain, dataPlane: Gain, morePods: Gain}} Gains
+ * @typedef {"past" | "now" | "uncounted" | "optIn" | "connectionAge" | "dataPlane" | "morePods"} Kind
+ * @typedef {Partial<Record<Kind, Gain | null>>} Gains
  * @typedef {object} Savings the answer of `/api/v1/savings`
+ * @property {string} weighedBy
  * @property {Gains} total
  * @property {(Gains & {namespace: string})[]} [namespaces] absent in an error
  * @property {number | null} pastSeconds
  * @property {boolean} pastByPresentBytes
  * @property {{message: string, remedy: string} | null} pastProblem
- * @typedef {[keyof Gains, string]} Column
  */
 
 const MAX_NAMESPACES = 10;
 
-/** @type {Column[]} */
-const REMEDIES = [["connectionAge", "With a connection age limit"], ["dataPlane", "With a data plane setting"], ["morePods", "With more pods"]];
+/**
+ * The names of the columns, and of the list's filter `saving`.
+ * @type {Record<Kind, string>}
+ */
+const KINDS = {
+  past: "Saved so far",
+  now: "Saving now",
+  uncounted: "Planned, not yet counted",
+  optIn: "With an opt-in",
+  connectionAge: "With a connection age limit",
+  dataPlane: "With a data plane setting",
+  morePods: "With more pods",
+};
 
-/** @type {Column} */
-const UNCOUNTED = ["uncounted", "Planned, not yet counted"];
+/** @type {Kind[]} */
+const REMEDIES = ["optIn", "connectionAge", "dataPlane", "morePods"];
 
-/** @param {Gain | null} gain */
+/**
+ * These come on top of the present saving.
+ * @type {Kind[]}
+ */
+const ADDITIONS = ["uncounted", ...REMEDIES];
+
+/**
+ * Names the Services behind a figure.
+ * @param {Record<string, string>} params
+ */
+export const savingFilter = ({ saving, namespace }) =>
+  Object.hasOwn(KINDS, saving) && `${KINDS[/** @type {Kind} */ (saving)]}${namespace ? ` in ${namespace}` : ""}`;
+
+/** @param {Gain | null} [gain] */
 const isAny = (gain) => Math.max(Math.abs(gain?.inZone ?? 0), Math.abs(gain?.dollars ?? 0)) > 1e-9;
 
 /**
  * In dollars if the total of the column has them, and else as a share.
- * @param {Gain | null} gain
- * @param {Gain | null} total
+ * @param {Gain | null} [gain]
+ * @param {Gain | null} [total]
  */
 function amount(gain, total) {
   if (total?.dollars != null) return cost(gain?.dollars);
@@ -64,6 +89,47 @@ function aboutPast({ pastSeconds, pastProblem, pastByPresentBytes }, source) {
 }
 
 /**
+ * The name of a column, above its unit.
+ * @param {Kind} kind
+ * @param {Savings} savings
+ */
+function heading(kind, { total, pastSeconds }) {
+  const hasDollars = total[kind]?.dollars != null;
+  if (kind === "past") return [`Saved in ${period(pastSeconds ?? 0)}`, h("small", hasDollars ? "in total" : "in zone, on average")];
+  return [KINDS[kind], h("small", ADDITIONS.includes(kind) && "more ", hasDollars ? "a month" : "in zone")];
+}
+
+/**
+ * A figure links to its Services in the list.
+ * @param {Kind} kind
+ * @param {Gains & {namespace?: string}} gains
+ * @param {Gains} total
+ */
+function cell(kind, gains, total) {
+  const text = amount(gains[kind], total[kind]);
+  if (!isAny(gains[kind])) return h("td", text);
+  const query = new URLSearchParams({ saving: kind, ...(gains.namespace && { namespace: gains.namespace }) });
+  const onclick = () => document.getElementById("list")?.scrollIntoView();
+  return h("td", h("a", { href: `#/?${query}`, onclick }, ADDITIONS.includes(kind) && !text.startsWith("-") ? `+${text}` : text));
+}
+
+/**
+ * @param {Kind[]} columns
+ * @param {Savings} savings
+ */
+function subtitle(columns, { total, weighedBy }) {
+  const hasShares = columns.some((kind) => total[kind]?.dollars == null);
+  const sentences = [
+    "Against Kubernetes' own routing.",
+    hasShares && `Shares are weighed by ${WEIGHINGS[weighedBy]}.`,
+    columns.includes("uncounted") && "A gain counts once half of a Service's pods have been replaced.",
+    REMEDIES.some((kind) => columns.includes(kind)) && "Each remedy has the most that it would add.",
+    columns.includes("optIn") && "Run zonewise recommend before an opt-in, because it also checks the routes, the pods and their load.",
+  ];
+  return sentences.filter(Boolean).join(" ");
+}
+
+/**
  * @param {Savings | undefined} savings
  * @param {{summary: {traffic?: {state: string} | null}, params: Record<string, string>, href: (changed: object) => string}} app
  */
@@ -72,23 +138,19 @@ export function savingsCard(savings, app) {
   const { total, namespaces, pastSeconds } = savings;
   if (namespaces.length === 0 && pastSeconds == null && !savings.pastProblem) return null;
 
-  /** @param {Column} column */
-  const isUsed = ([key]) => namespaces.some((it) => isAny(it[key]));
-  /** @type {Column[]} */
-  const columns = [["now", "Saving now"], ...[UNCOUNTED, ...REMEDIES].filter(isUsed)];
-  if (pastSeconds != null) columns.unshift(["past", `Saved in ${period(pastSeconds)}`]);
+  /** @type {Kind[]} */
+  const columns = ["now", ...ADDITIONS.filter((kind) => namespaces.some((it) => isAny(it[kind])))];
+  if (pastSeconds != null) columns.unshift("past");
   /** @type {(name: unknown, gains: Gains) => unknown} */
-  const row = (name, gains) => h("tr", h("th", { scope: "row" }, name), columns.map(([key]) => h("td", amount(gains[key], total[key]))));
+  const row = (name, gains) => h("tr", h("th", { scope: "row" }, name), columns.map((kind) => cell(kind, gains, total)));
 
   const shown = app.params.namespaces === "all" ? namespaces : namespaces.slice(0, MAX_NAMESPACES);
   const hidden = namespaces.length - shown.length;
-  const unit = total.now.dollars == null ? "as shares of the traffic" : "in dollars a month";
-  const counting = isUsed(UNCOUNTED) ? " A gain counts once half of a Service's pods have been replaced." : "";
-  const forecast = REMEDIES.some(isUsed) ? " Each remedy has the most that it would add." : "";
-  return card("Savings", `Against Kubernetes' own routing, ${unit}.${counting}${forecast}`,
+  const headings = ["Namespace", ...columns.map((kind) => heading(kind, savings))];
+  return card("Savings", subtitle(columns, savings),
     h("div.scroll", { tabindex: 0, role: "region", "aria-label": "Savings by Namespace" },
       h("table.rows.savings",
-        h("thead", h("tr", ["Namespace", ...columns.map(([, name]) => name)].map((name) => h("th", { scope: "col" }, name)))),
+        h("thead", h("tr", headings.map((it) => h("th", { scope: "col" }, it)))),
         h("tbody", shown.map((it) => row(h("bdi", it.namespace), it)), namespaces.length !== 1 && row(h("b", "All"), total)))),
     hidden > 0 && h("p", h("a", { href: app.href({ namespaces: "all" }) }, `Show ${count(hidden, "more Namespace")}`)),
     h("p.hint.past", aboutPast(savings, app.summary.traffic)));

@@ -66,6 +66,8 @@ function verdict({ verdict }, app) {
 
 /** The leader knows the present state of a Service that it measures. For any other, the cause of the decision leads. */
 function lead(service, { timeline }, app) {
+  // Without a pod, the net has nothing to watch, and the verdict says all.
+  if (service.safetyNet?.state === "Watching" && service.readyEndpoints === 0) return null;
   if (service.safetyNet) return [netLead(service.safetyNet, app), timeline?.spread && h("p.hint", presentState(service, timeline))];
   if (!timeline || !service.measured || service.now.inZoneShare == null) return h("p.lead", service.cause);
   return [h("p.lead", presentState(service, timeline)), h("p.hint", service.cause)];

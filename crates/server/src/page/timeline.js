@@ -3,6 +3,7 @@
 
 import { h } from "./dom.js";
 import { card, count, effect, heuristic, share, shortTime, time } from "./parts.js";
+import { decisionInWords, reasonInWords } from "./reasons.js";
 
 /**
  * @typedef {{ time: string, inZoneShare: number | null, meanCpu: number | null, peakCpu: number | null }} Point
@@ -85,7 +86,7 @@ function changeItem(change) {
 function decisionItem(entry, isRelative) {
   const result = isRelative ? effect(entry.after) : h("p.effect", h("span", "In zone ", h("b", share(entry.after.inZoneShare))));
   return h("li", { key: entry.time },
-    h("div.between", h("span", h("b", entry.decision === "Strip" ? "No hints" : entry.decision), " ", entry.reason), result),
+    h("div.between", h("span", h("b", decisionInWords(entry.decision)), entry.reason && `: ${reasonInWords(entry.reason)}`), result),
     h("p.hint", time(entry.time), entry.heuristic && ` · ${entry.safetyNet ? "Safety net" : heuristic(entry.heuristic)}`,
       ` · ${count(entry.readyEndpoints, "ready endpoint")}`));
 }

@@ -10,9 +10,10 @@ use serde_json::value::{RawValue, to_raw_value};
 use zonewise_client::status_api::list::{Detail, MAX_LIMIT, RowState, ServicePage, StateCount};
 use zonewise_hints::cluster::facts::data_plane::{DataPlane, IgnoringNodes, Requirement};
 use zonewise_hints::cluster::parse::selector::Selector;
-use zonewise_report::{Category, Filter, NetState, ServiceRow, Sort, Totals};
+use zonewise_report::{Category, Filter, GainKind, NetState, ServiceRow, Sort, Totals};
 
 use super::response::{HttpError, JsonResult, json};
+use super::savings;
 use super::state::StatusState;
 
 const DEFAULT_LIMIT: usize = 100;
@@ -35,6 +36,7 @@ pub(super) struct ListQuery {
     unprotected: bool,
     borrowing: bool,
     lent_pods: bool,
+    saving: Option<GainKind>,
     sort: Sort,
     reverse: bool,
     limit: Option<usize>,
@@ -48,7 +50,7 @@ pub(super) struct ListQuery {
 
 impl ListQuery {
     pub(super) fn is_costly(&self) -> bool {
-        self.detail != Detail::Rows || self.has_data_plane()
+        self.detail != Detail::Rows || self.has_data_plane() || self.saving.is_some()
     }
 
     fn data_plane(&self) -> DataPlane {
@@ -98,6 +100,12 @@ impl ListQuery {
         if self.lent_pods {
             selected.retain(|service| service.has_lent_pods);
         }
+        let mut generation = index.generation;
+        if let Some(kind) = self.saving {
+            let savings = savings::answer(state)?;
+            selected.retain(|service| savings.report.counts(kind, &service.name));
+            generation = generation.min(savings.generation);
+        }
         selected.retain(|service| filter.selects(&state.cluster, &service.name));
         let rows = selected.into_iter().flat_map(|service| &service.rows);
         let mut rows: Vec<&ServiceRow> = rows.filter(|row| filter.keeps(row)).collect();
@@ -117,7 +125,7 @@ impl ListQuery {
             .sum();
         let is_all = rows.len() == all_rows;
         let mut page = ServicePage {
-            generation: index.generation,
+            generation,
             total: rows.len(),
             totals: if is_all {
                 index.totals.clone()

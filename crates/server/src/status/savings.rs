@@ -11,10 +11,14 @@ use super::state::StatusState;
 use super::traffic::SavingsAnswer;
 
 /// The forecast plans every skipped Service, and the page asks after each change. So an answer is
-/// used again for this multiple of the time that it took.
+/// used again for this multiple of the time that it took. Its generation shows that it is old.
 const REUSE_FACTOR: u32 = 20;
 
 pub(super) fn respond(state: &StatusState) -> JsonResult {
+    Ok(json(&*answer(state)?))
+}
+
+pub(super) fn answer(state: &StatusState) -> Result<Arc<SavingsAnswer>, HttpError> {
     let index = state.synced_index()?;
     if state.controller.is_follower() {
         let why = "only the leader knows the savings; zonewise dashboard connects to it";
@@ -24,7 +28,7 @@ pub(super) fn respond(state: &StatusState) -> JsonResult {
     if let Some(answer) = state.savings.load_full()
         && began < answer.expires
     {
-        return Ok(json(&*answer));
+        return Ok(answer);
     }
 
     let read = state.saving_history.load_full();
@@ -37,10 +41,11 @@ pub(super) fn respond(state: &StatusState) -> JsonResult {
         .inputs()
         .with_survey(|survey| SavingReport::of_replica(&survey, &services, history));
     let answer = Arc::new(SavingsAnswer {
+        generation: index.generation,
         report,
         past_problem: read.as_deref().and_then(|it| it.as_ref().err().cloned()),
         expires: Instant::now() + began.elapsed() * REUSE_FACTOR,
     });
     state.savings.store(Some(answer.clone()));
-    Ok(json(&*answer))
+    Ok(answer)
 }

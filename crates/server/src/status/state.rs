@@ -1,6 +1,6 @@
 //! The state that the indexer, the server and the metrics share.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -20,6 +20,7 @@ use super::response::{HttpError, JsonResult};
 use super::traffic::{SavingsAnswer, Traffic};
 use crate::controller::load::replay::Replay;
 use crate::controller::state::ControllerState;
+use crate::watch::WatchGaps;
 
 /// How long a costly request waits for the earlier ones.
 const MAX_QUEUE_TIME: Duration = Duration::from_secs(10);
@@ -38,6 +39,8 @@ pub struct StatusState {
     pub(super) savings: ArcSwapOption<SavingsAnswer>,
     /// Why the files of `--from-files` can't be read.
     pub(crate) input_problem: ArcSwapOption<String>,
+    /// Unset unless the replica watches a cluster.
+    pub(crate) watch_gaps: OnceLock<Arc<WatchGaps>>,
     /// The labels and annotations in the files that are not strings.
     unquoted: ArcSwap<Vec<Warning>>,
     computing: Arc<Mutex<()>>,
@@ -55,6 +58,7 @@ impl StatusState {
             saving_history: ArcSwapOption::default(),
             savings: ArcSwapOption::default(),
             input_problem: ArcSwapOption::default(),
+            watch_gaps: OnceLock::new(),
             unquoted: ArcSwap::default(),
             computing: Arc::default(),
         })

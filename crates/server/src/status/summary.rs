@@ -1,5 +1,9 @@
 //! Builds `/api/v1/summary`.
 
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use zonewise_client::status_api::summary::{
     ReplicaIdentity, ReplicaSummary, SettingsReport, Unprotected,
 };
@@ -12,6 +16,9 @@ use super::state::StatusState;
 use crate::controller::lease::Leadership;
 
 const MAX_NAMES: usize = 100;
+
+const NO_WATCH: &str = "zonewise can't watch the cluster. Check that the API server is healthy and \
+                        can be reached. The replica's log has the cause.";
 
 /// The Services that an isolation can't help. `None` if no zone is isolated.
 fn unprotected(state: &StatusState, index: &ServiceIndex) -> Option<Unprotected> {
@@ -36,6 +43,12 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
     let controller = &state.controller;
     let leadership = controller.leadership.get();
     let failing = controller.failing.load();
+    let gaps = state.watch_gaps.get();
+    let stale_since = gaps.and_then(|it| it.stale_since(Timestamp::now()));
+    let input_problem = match stale_since {
+        Some(_) => Some(Arc::new(NO_WATCH.to_owned())),
+        None => state.input_problem.load_full(),
+    };
     ReplicaSummary {
         generation: index.generation,
         replica: ReplicaIdentity {
@@ -61,7 +74,8 @@ pub(super) fn summary(state: &StatusState) -> ReplicaSummary {
         totals: index.totals.clone(),
         uneven_services: uneven_services(index.services.iter().flat_map(|it| &it.rows)).len(),
         services_with_lent_pods: index.services.iter().filter(|it| it.has_lent_pods).count(),
-        input_problem: state.input_problem.load_full(),
+        input_problem,
+        stale_since: stale_since.map(Time),
         failing_services: failing.keys().take(MAX_NAMES).cloned().collect(),
         unprotected: unprotected(state, &index),
         rewrites: index.rewrites,

@@ -47,6 +47,8 @@ impl Traffic {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct SavingsAnswer {
+    /// That of the index from which it was built.
+    pub generation: i64,
     #[serde(flatten)]
     pub report: SavingReport,
     /// Why Prometheus has given no history.
