@@ -44,6 +44,7 @@ func TestOnRealNodes(t *testing.T) {
 		{"helm-test-refused", helmTestSaysWhyItCannotTell},
 		{"helm-test-blocked", helmTestLeavesNoServiceBehindAFirewall},
 		{"kubelet-bytes", theKubeletsShowTheBytesThatTheClientsCount},
+		{"dashboard", theDashboardFollowsTheLeaderThroughAPortForward},
 		{"restart", aRollingRestartLosesNoHint},
 		{"failed-rollout", checkWaitsInVainUntilTheRollback},
 		{"upgrade", anUpgradeAndARollbackKeepWeightsAndCertificates},
