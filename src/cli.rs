@@ -39,6 +39,7 @@ use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser};
 use zonewise_hints::words;
 
 use self::commands::Command;
+use self::flags::decisions::with_chart_default;
 use self::flags::variables::with_variable;
 use self::flags::{decisions, given};
 use self::support::{Failure, plugin};
@@ -88,11 +89,10 @@ pub fn command() -> clap::Command {
             let mut decision_flags = decisions.get_arguments();
             let is_decision = decision_flags.any(|flag| flag.get_id() == arg.get_id());
             match (name.as_str(), is_decision) {
-                ("serve", _) | ("recommend" | "check" | "isolate" | "strip" | "cleanup", true) => {
-                    with_variable(arg)
-                }
+                ("serve", _) | ("recommend" | "strip" | "cleanup", true) => with_variable(arg),
+                ("check" | "isolate", true) => with_variable(with_chart_default(arg)),
                 // With --live, the replica decides by its own settings.
-                ("explain", true) => with_variable(arg).conflicts_with("live"),
+                ("explain", true) => with_variable(with_chart_default(arg)).conflicts_with("live"),
                 _ => arg,
             }
         })

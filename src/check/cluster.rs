@@ -19,8 +19,8 @@ use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_report::{
-    CapacityReport, Category, Depth, Filter, NetReports, ServiceFallback, ServiceRow, Survey,
-    rewrites_when_decided,
+    CapacityReport, Category, Depth, Filter, NetReport, NetReports, ServiceFallback, ServiceRow,
+    Survey, rewrites_when_decided,
 };
 
 use super::report::count_and_list;
@@ -395,6 +395,21 @@ impl ClusterState {
         let names = self.names(|row| self.covered.get(&row.key()).is_some());
         if names.is_empty() {
             return Some(ok("the safety net would cover no Service yet"));
+        }
+        let mut nets = names.iter().filter_map(|name| self.covered.get(name));
+        if let Some(net) = nets.find(|it| it.has_resets()) {
+            let names = self.names(|row| {
+                self.covered
+                    .get(&row.key())
+                    .is_some_and(NetReport::has_resets)
+            });
+            let message = format!(
+                "the safety net would not protect {}. {}",
+                count_and_list(&names),
+                net.message.trim_end_matches('.')
+            );
+            let remedy = net.remedy.as_deref().unwrap_or_default();
+            return Some(warning(message, remedy).for_services(names));
         }
         let message = format!(
             "the safety net would cover {}; their hints change if a zone needs to borrow pods",

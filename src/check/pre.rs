@@ -65,7 +65,8 @@ pub(super) async fn permissions(client: &Client, namespace: &str) -> Finding {
         return warning(
             "you may not create the chart's ValidatingAdmissionPolicy or its binding",
             "install as a cluster administrator, or set the chart value \
-             certificates.selfManaged.admissionPolicy=false",
+             certificates.selfManaged.admissionPolicy=false; with that value, or with other \
+             certificates, ignore this warning",
         );
     }
     if denied.is_empty() {

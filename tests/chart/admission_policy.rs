@@ -1,4 +1,5 @@
-//! When the chart renders the policy for the CA bundle, and whom it names. The cluster tests try it.
+//! When the chart renders the policy for the CA bundle, and whom it names. The cluster tests
+//! try it.
 
 use serde_json::{Value, json};
 

@@ -10,13 +10,15 @@ use crate::binary::{Serve, Setup, stdout};
 use crate::builders::{Build as _, endpoint, node, service, slice};
 use crate::dice::Dice;
 use crate::dumps::{Folder, documents};
+use crate::prometheus_server::{Prometheus, cadvisor};
 use crate::wait::eventually;
 
 const ZONES: [&str; 3] = ["a", "b", "c"];
 const SEEDS: u64 = 8;
 const SERVICES: usize = 16;
-/// `serve --from-files` has no safe start, and `recommend` assumes the chart's weights.
-const EXPLAIN: &str = "-f cluster -A --weights-from=load --safe-start=false";
+/// `serve --from-files` has no safe start.
+const EXPLAIN: &str = "-f cluster -A --safe-start=false";
+const PRICE: f64 = 0.02;
 
 struct Pod {
     zone: &'static str,
@@ -34,6 +36,8 @@ struct Workload {
     /// Whether an Ingress names it.
     bypasses_hints: bool,
     is_dual_stack: bool,
+    /// What each pod sends and receives in a second.
+    bytes: f64,
 }
 
 impl Workload {
@@ -42,7 +46,8 @@ impl Workload {
         let plain = service(&name).annotated("zonewise.dev/cpu-capacity", "1");
         let same_zone = plain.clone().distribution("PreferSameZone");
         let (service, is_usually_hinted) = match dice.below(7) {
-            0 => (plain, false),
+            // In the Namespace with Overlap, the rules skip it.
+            0 => (plain.with("/spec/sessionAffinity", "ClientIP"), false),
             1 => (plain.mode("Auto"), true),
             2 | 3 => (plain.mode("zonewise.dev/Overlap"), true),
             4 => (same_zone, true),
@@ -84,6 +89,7 @@ impl Workload {
             pods,
             bypasses_hints,
             is_dual_stack: dice.one_in(5),
+            bytes: dice.pick(&[1e5, 1e6, 3e6]),
         }
     }
 
@@ -143,11 +149,24 @@ fn true_in_zone<'a>(workloads: impl Iterator<Item = &'a Workload>) -> f64 {
     in_zone / all
 }
 
-fn cluster(workloads: &[Workload]) -> String {
+fn objects(workloads: &[Workload]) -> Vec<Value> {
     let mut objects = Vec::from(ZONES.map(|zone| node(zone, zone, 4)));
     objects.push(node("lost", "c", 4).readiness("Unknown"));
+    let bank = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "bank"}});
+    objects.push(bank.annotated("zonewise.dev/heuristic", "Overlap"));
     objects.extend(workloads.iter().flat_map(Workload::objects));
-    documents(&objects)
+    objects
+}
+
+fn draw(seed: u64) -> Vec<Workload> {
+    let dice = &mut Dice(seed);
+    (0..SERVICES).map(|it| Workload::draw(dice, it)).collect()
+}
+
+/// A replica with the chart's defaults.
+fn setup(text: &str) -> Setup {
+    let setup = Setup::new().cluster(text).flag("--weights-from", "load");
+    setup.variable("ZONEWISE_SAFETY_NET", "true")
 }
 
 fn by_name(report: &Value, pointer: &str) -> BTreeMap<String, Value> {
@@ -178,12 +197,10 @@ fn api(serve: &Serve, path: &str) -> Value {
 
 /// Returns the verdicts that the cluster has.
 async fn play(seed: u64) -> BTreeSet<String> {
-    let dice = &mut Dice(seed);
-    let workloads: Vec<_> = (0..SERVICES).map(|it| Workload::draw(dice, it)).collect();
-    let text = cluster(&workloads);
+    let workloads = draw(seed);
+    let text = documents(&objects(&workloads));
     let folder = Folder::with("cluster", &text);
-    let setup = Setup::new().cluster(&text).flag("--weights-from", "load");
-    let serve = setup.start();
+    let serve = setup(&text).start();
     let explained = folder.report(EXPLAIN);
 
     // 1. The verdict decides which rows are problems.
@@ -278,4 +295,61 @@ async fn all_interfaces_have_the_same_verdicts_counts_and_totals() {
         seen.extend(play(seed).await);
     }
     assert!(seen.len() >= 5, "the clusters have only {seen:?}");
+}
+
+#[test]
+fn a_folder_with_a_file_for_each_object_reads_like_one_file() {
+    for seed in 0..2 {
+        let objects = objects(&draw(seed));
+        let folder = Folder::with("cluster", documents(&objects));
+        for (number, object) in objects.iter().enumerate() {
+            folder.add(&format!("parts/{number:03}.json"), object.to_string());
+        }
+        let [whole, parts] = ["cluster", "parts"].map(|it| folder.report(&format!("-A -f {it}")));
+        assert!(by_name(&whole, "/category").values().any(|it| it == "Hinted"));
+        assert_eq!(parts["services"], whole["services"], "seed {seed}");
+        assert_eq!(parts["totals"], whole["totals"], "seed {seed}");
+    }
+}
+
+#[tokio::test]
+async fn all_interfaces_have_the_same_cost() {
+    for seed in 0..3 {
+        let workloads = draw(seed);
+        let mut series = Vec::new();
+        for workload in &workloads {
+            for number in 0..workload.pods.len() {
+                let pod = format!("{}-x{number}", workload.name);
+                series.extend(cadvisor(workload.namespace, &pod, workload.bytes));
+            }
+        }
+        let Some(prometheus) = Prometheus::with(&series).start() else {
+            return;
+        };
+        let text = documents(&objects(&workloads));
+        let folder = Folder::with("cluster", &text);
+        let url = prometheus.url();
+        let setup = setup(&text).flag("--prometheus-url", url);
+        let serve = setup.flag("--price-per-gb", PRICE.to_string()).start();
+
+        let flags = format!("--prometheus-url {url} --price-per-gb {PRICE}");
+        let explained = folder.report(&format!("{EXPLAIN} {flags}"));
+        let cost = explained["totals"]["traffic"]["monthlyCost"]["now"].as_f64();
+        let cost = cost.unwrap();
+        assert!(cost > 0.0);
+        let is_near = |other: &Value| other.as_f64().is_some_and(|it| (it / cost - 1.0).abs() < 0.005);
+
+        let advice = folder.run(&format!("recommend -o json -f cluster {flags}"));
+        let advice: Value = serde_json::from_str(stdout(&advice)).unwrap();
+        let advised = &advice["totals"]["monthlyCost"]["now"];
+        assert!(is_near(advised), "seed {seed}: {advised} is not {cost}");
+        eventually("the replica has the cost of explain", async || {
+            let served = api(&serve, "summary")["totals"]["traffic"]["monthlyCost"]["now"].take();
+            if is_near(&served) {
+                return Ok(());
+            }
+            Err(format!("seed {seed}: {served} is not {cost}"))
+        })
+        .await;
+    }
 }

@@ -26,7 +26,7 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create]
-  # An inherited Overlap skips the backends of routes. The leader reads these only while a Service has opted in.
+  # An inherited Overlap skips the backends of routes. The leader reads these only while it manages a Service.
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [list]

@@ -53,6 +53,7 @@ pub use self::judge::fullness::{
 };
 pub use self::judge::hold_clock::NOT_READY_WINDOWS;
 pub use self::judge::lasting::WINDOWS;
+pub use self::judge::need::fits_one_pod;
 pub use self::judge::net_meter;
 pub use self::judge::overload_limit::{OverloadLimit, fullest, has_headroom};
 pub use self::judge::pod_readings::{PodReading, PodReadings};

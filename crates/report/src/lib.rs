@@ -67,7 +67,7 @@ pub use self::input::traffic::{
 };
 pub use self::lists::bypassed::bypass_caveat;
 pub use self::lists::document::{Report, SCHEMA_VERSION};
-pub use self::lists::list::{MeasuredTotals, Totals, uneven_services};
+pub use self::lists::list::{LOCAL_SHARE, MeasuredTotals, Totals, uneven_services};
 pub use self::lists::net_totals::{NetCounts, NetReports};
 pub use self::lists::sort::Sort;
 pub use self::outages::dependence::{Borrower, Dependence};
@@ -77,9 +77,10 @@ pub use self::preview::{
     may_be_candidate,
 };
 pub use self::recommend::{
-    ChangeCommands, Gain, Gains, InheritedOverlap, NamespaceGains, NamespaceOptIn, ProtocolGain,
-    Recommendation, SavingHistory, SavingReport, ServiceAction, ServiceHistory, ServiceSettings,
-    SkippedService, StepTotals, Steps, WhyNoAction, WhyNoAnnotation, WithoutAnnotation,
+    ChangeCommands, Gain, GainKind, Gains, InheritedOverlap, NamespaceGains, NamespaceOptIn,
+    ProtocolGain, Recommendation, SavingHistory, SavingReport, ServiceAction, ServiceHistory,
+    ServiceSettings, SkippedService, StepTotals, Steps, WhyNoAction, WhyNoAnnotation,
+    WithoutAnnotation,
 };
 pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;

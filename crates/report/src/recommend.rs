@@ -9,7 +9,8 @@
 //! | `choice/opt_in.rs` | those among them that give Overlap |
 //! | `choice/same_zone.rs` | those that give `PreferSameZone` |
 //! | `choice/refusal.rs` | the wording of objections |
-//! | `choice/reached.rs` | what hints have reached, and what holds the rest |
+//! | `choice/no_action.rs` | the verdict of `explain`, for a Service that no action would help |
+//! | `choice/steps.rs` | how far the load loop will narrow a spread |
 //! | `verdict.rs` | their result |
 //! | `guess.rs` | the refusals that an annotation overrules |
 //! | `overlap.rs` | the plan under Overlap, and its safe start |
@@ -46,6 +47,7 @@ use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::picks::Sizes;
+use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::words::Keyword;
 
@@ -53,7 +55,9 @@ pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
 use self::plan::Plan;
 pub use self::plan::{WhyNoAnnotation, WithoutAnnotation};
-pub use self::savings::{Gain, Gains, NamespaceGains, SavingHistory, SavingReport, ServiceHistory};
+pub use self::savings::{
+    Gain, GainKind, Gains, NamespaceGains, SavingHistory, SavingReport, ServiceHistory,
+};
 use self::threads::threads_gain;
 use self::threshold::threshold_gain;
 pub use self::totals::StepTotals;
@@ -159,6 +163,9 @@ pub struct ServiceAction {
     /// Whether it has the action only because its Namespace gets the annotation.
     #[serde(skip)]
     is_incidental: bool,
+    /// See [`Recommended::forecast`].
+    #[serde(skip)]
+    forecast: Option<Quality>,
     /// The load that the safety of the action rests on, if there is one.
     #[serde(skip)]
     load: Option<PeakLoad>,
@@ -239,6 +246,7 @@ impl Recommendation {
             let recommended = Recommended {
                 action: service.action,
                 is_incidental: service.is_incidental,
+                forecast: service.forecast,
                 reason: service.reason,
                 message: service.message,
                 in_zone_share: service.in_zone.map(|it| it.end),
@@ -371,6 +379,10 @@ impl Choice {
             why_no_action: self.verdict.why_no_action,
             assumes_one_thread: self.verdict.assumes_one_thread,
             needs_safe_start: self.verdict.needs_safe_start,
+            forecast: self
+                .verdict
+                .forecast
+                .filter(|_| self.verdict.action == Action::None && self.verdict.needs_safe_start),
             load: self.verdict.load,
         }
     }

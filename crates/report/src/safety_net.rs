@@ -34,7 +34,7 @@ use zonewise_load::{
 };
 
 pub(super) use self::obstacle::Effect;
-use self::obstacle::NetObstacle;
+use self::obstacle::{NetObstacle, RESETS};
 use super::input::survey::Observer;
 use super::trials::dry_run::DryRun;
 
@@ -227,6 +227,9 @@ impl NetReport {
         if run.gap.is_some() {
             report.state = NetState::Unknown;
             report.message = "The input lacks objects that the Service depends on.".into();
+        } else if run.is_down() && obstacle.is_none() {
+            report.state = NetState::Unknown;
+            report.message = "No pod is ready, so there is none to lend.".into();
         } else if let Some(obstacle) = obstacle {
             report.state = NetState::Unprotected;
             report.reason = Some(obstacle.name.into());
@@ -279,6 +282,20 @@ impl NetReport {
         let mut report = self.clone();
         report.read_fullest(cpu);
         Some(report)
+    }
+
+    /// Whether the Service is unprotected, although somebody has asked for the net. Before an
+    /// installation, only an annotation does that.
+    pub(crate) fn lacks_protection(&self, run: &DryRun<'_>) -> bool {
+        let annotations = [run.snapshot.annotations(), run.snapshot.inherited()];
+        let is_asked_for = self.evidence.facts.installation.health != Health::NotInstalled
+            || annotations.iter().any(|it| it.safety_net.is_some());
+        self.state == NetState::Unprotected && is_asked_for
+    }
+
+    /// Whether the net gives no help because the data plane would reset connections.
+    pub fn has_resets(&self) -> bool {
+        self.reason.as_deref() == Some(RESETS)
     }
 
     /// The message of an unprotected Service, followed by its remedy.

@@ -159,11 +159,7 @@ async fn rules(args: &CheckArgs, client: &Client, search: &Search, scope: Option
 
     let decisions = discovery.args_or(&args.decisions);
     let settings = decisions.settings();
-    let mut options = discovery.options(decisions, &search.installation.namespace);
-    // The chart turns the net on unless `trafficDistribution` is set.
-    if args.pre && !is_given("safety_net") {
-        options.safety_net = settings.traffic_distribution.is_none();
-    }
+    let options = discovery.options(decisions, &search.installation.namespace);
     // The pod of `helm test` may list webhook configurations, but not get one.
     let mut installation = if scope.is_some() {
         discovery.net_installation_by_deployment()

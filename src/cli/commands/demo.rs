@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use zonewise_client::data_plane::Detection;
 use zonewise_files::{Input, Objects, typed_slice};
 use zonewise_hints::cluster::facts::data_plane::DataPlane;
-use zonewise_hints::cluster::store::{Cluster, StoreRules, Writer};
+use zonewise_hints::cluster::store::{Cluster, Writer};
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::decide::repair::rounds::Rounds;
 use zonewise_hints::settings::{Mode, Settings};
@@ -36,8 +36,8 @@ use zonewise_server::status::StatusState;
 use self::by_cpu::ByCpu;
 use self::rescue::Rescue;
 use self::server::DemoServer;
+use crate::cli::flags::decisions::DecisionArgs;
 use crate::cli::flags::files::{self, FileArgs};
-use crate::cli::reading::installed::settings_for_files;
 use crate::cli::reading::view::data_plane::{self, Interest};
 use crate::cli::render;
 use crate::cli::support::{Failure, warn};
@@ -128,9 +128,17 @@ async fn play_sample(args: &DemoArgs) -> Result<(), Failure> {
 async fn play_files(args: &DemoArgs, mut input: Input) -> Result<(), Failure> {
     let (detection, _) = Detection::of_files(&mut input).await;
     let objects = &input.objects;
-    let load = || objects.load(StoreRules::default(), Timestamp::now());
+    let of_chart = DecisionArgs::of_chart();
+    let load = || {
+        let mut writer = Writer::with_options(of_chart.cluster_options());
+        objects.apply(&mut writer, Timestamp::now());
+        writer
+    };
     let unpatched = load().cluster();
-    let settings = Arc::new(settings_for_files(settings(Mode::Observe), &unpatched));
+    let settings = Arc::new(Settings {
+        weights_from: of_chart.settings().weights_from,
+        ..settings(Mode::Observe)
+    });
     let report = report(&input, &unpatched, &settings, detection.data_plane());
     let rows = report.services.iter().cloned();
     for warning in data_plane::warnings(&detection, rows, Interest::Figures, true) {

@@ -19,7 +19,7 @@ use zonewise_files::Retention;
 use zonewise_load::NetInstallation;
 use zonewise_report::{Depth, Filter, ServiceRow, Survey};
 
-use self::fail_on::{Basis, FailOn};
+use self::fail_on::{Basis, FailOn, Loads};
 use self::services::ServiceArgs;
 use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
@@ -66,7 +66,7 @@ use crate::survey::metrics::Purpose;
 Exit status:
   0  success
   1  a Service meets a condition of --fail-on
-  2  the cluster or a file can't be read, --fail-on lacks objects, settings or metrics, there is
+  2  the cluster or a file can't be read, --fail-on can't judge a Service or selects none, there is
      no such Service, or the arguments are wrong")]
 pub(in crate::cli) struct ExplainArgs {
     #[command(flatten)]
@@ -142,7 +142,7 @@ impl ExplainArgs {
             replicas: &self.replicas,
             prometheus: &self.prometheus,
             decisions: Some(&self.decisions),
-            nodes: None,
+            some_decisions: None,
             retention: self.retention(),
             shows_slices: !self.is_list(),
         }
@@ -150,7 +150,7 @@ impl ExplainArgs {
 
     /// Warns if the data plane ignores the hints of the `rows`, or is unknown.
     fn announce_data_plane(&self, detection: &Detection, rows: impl Iterator<Item = ServiceRow>) {
-        let interest = if self.decisions.cluster_options().safety_net {
+        let interest = if self.asks_for_preview() {
             Interest::Net
         } else if self.is_text() && !self.is_list() {
             Interest::Remedies
@@ -165,6 +165,9 @@ impl ExplainArgs {
     /// Leads from this report to the advice for the same Services, or only for the `named` ones.
     fn point_to_recommend(&self, out: &mut impl Write, named: &[&str]) -> io::Result<()> {
         let mut omitted = vec!["all_namespaces"];
+        if self.asks_for_preview() {
+            omitted.push("safety_net");
+        }
         // With -A, explain ignores -n.
         if self.services.selection.namespace().is_none() {
             omitted.push("namespace");
@@ -222,8 +225,11 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
 
     // 2. Read the load, the week's peaks and the bytes.
     let prints_slices = matches!(args.output, ExplainOutput::Slices);
-    if is_preview || !prints_slices || args.fail_on.contains(&FailOn::Overload) {
-        let purpose = if is_preview {
+    let judges_loads = args.fail_on.contains(&FailOn::Overload);
+    if is_preview || !prints_slices || judges_loads {
+        let purpose = if judges_loads {
+            Purpose::Gate
+        } else if is_preview {
             Purpose::Preview
         } else {
             Purpose::Report
@@ -233,7 +239,7 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
     // The preview shows neither bytes nor actions.
     let shows_rows = !args.wants_only_preview(&filter);
     let shows_actions = shows_rows
-        && view.decides_like_recommend()
+        && !DecisionArgs::is_any_given_beyond_recommend()
         && !prints_slices
         && view.can_recommend(&filter);
     if is_preview || shows_actions {
@@ -280,8 +286,12 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
         health: view.surveyor.installation.health,
         has_zones: !survey.cluster.capacity().capacity.zones.is_empty(),
         stored_rewrites: survey.cluster.all_rewrites().slices,
+        selects_nothing: filter.services(survey.cluster).is_empty(),
         ..Basis::default()
     };
+    if judges_loads {
+        basis.loads = Loads::of_survey(&survey, &filter);
+    }
     if args.fail_on.contains(&FailOn::Invalid) {
         basis.mistakes = view.mistakes(&filter);
     }

@@ -111,7 +111,7 @@ pub(super) fn run(args: &IsolateArgs) -> Result<(), Failure> {
 /// Shows the isolations in the files, or previews the change on them.
 async fn preview_files(args: &IsolateArgs) -> Result<(), Failure> {
     let namespace = &args.replicas.zonewise_namespace;
-    let mut writer = Writer::with_options(args.installed.decisions.cluster_options_in(namespace));
+    let mut writer = Writer::with_options(args.installed.decisions.assumed_options(namespace));
     let mut input = args.files.load(None, Retention::Rows, &mut writer)?;
     files::warn(&input.warnings);
     let (detection, _) = Detection::of_files(&mut input).await;

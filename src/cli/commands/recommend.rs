@@ -17,12 +17,14 @@ use serde::Serialize;
 use zonewise_client::prometheus::{self, peaks::Peaks};
 use zonewise_client::samples::source::SourceError;
 use zonewise_files::Retention;
+use zonewise_hints::cluster::records::slice::SliceRecord;
+use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::words;
 use zonewise_report::{Action, Filter, Recommendation, SCHEMA_VERSION, ServiceAction, WhyNoAction};
 
 use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
-use crate::cli::flags::decisions::NodeArgs;
+use crate::cli::flags::decisions::RecommendDecisionArgs;
 use crate::cli::flags::files::FileArgs;
 use crate::cli::flags::price::PriceArgs;
 use crate::cli::flags::prometheus::PrometheusArgs;
@@ -64,7 +66,7 @@ use crate::survey::metrics::Purpose;
 Exit status:
   0  success
   1  with --fail-on actions, a Service has an action
-  2  the cluster or a file can't be read, --fail-on lacks objects or metrics, there is no such
+  2  the cluster or a file can't be read, --fail-on can't judge a Service, there is no such
      Service, -o values finds no change, or the arguments are wrong")]
 #[command(mut_arg("names", |it| it.help("Explain the action for these Services; NAMESPACE/NAME replaces -n")))]
 #[command(mut_arg("namespace", |it| it.help("Cover only this namespace")))]
@@ -98,7 +100,7 @@ pub(in crate::cli) struct RecommendArgs {
     #[command(flatten)]
     price: PriceArgs,
     #[command(flatten)]
-    nodes: NodeArgs,
+    decisions: RecommendDecisionArgs,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -216,12 +218,30 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
             "--fail-on could miss an action, because the input is incomplete; see the warnings above",
         ));
     }
-    if answer.view.surveyor.sampling.is_none() && answer.count(WhyNoAction::NoData) > 0 {
-        return Err(Failure::usage(
-            "--fail-on could miss an action, because no pod has metrics",
-        ));
+    let lacks_data = |it: &ServiceAction| it.why_no_action == Some(WhyNoAction::NoData);
+    let mut unjudged = answer.recommendation.names(lacks_data);
+    let surveyor = &answer.view.surveyor;
+    if surveyor.sampling.is_some() {
+        unjudged.retain(|service| !has_only_machines(&surveyor.cluster, service));
     }
-    Ok(())
+    if unjudged.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::usage(format!(
+        "--fail-on could miss an action, because data is missing for {}; name a Service to see \
+         what it lacks",
+        words::short_list(&unjudged)
+    )))
+}
+
+/// Whether the endpoints of the Service are no pods. No sample can ever give it an action.
+fn has_only_machines(cluster: &Cluster, service: &str) -> bool {
+    let state = cluster.service(service).unwrap_or_default();
+    let is_of_machines = |slice: &SliceRecord| {
+        slice.malformed_field.is_none() && slice.endpoints.iter().all(|it| it.pod.is_none())
+    };
+    let mut slices = state.slices.iter().peekable();
+    slices.peek().is_some() && slices.all(|slice| is_of_machines(slice))
 }
 
 async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answer, Failure> {
@@ -233,7 +253,7 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
         replicas: &args.replicas,
         prometheus: &args.prometheus,
         decisions: None,
-        nodes: Some(&args.nodes),
+        some_decisions: Some(&args.decisions),
         retention: Retention::Records,
         shows_slices: false,
     };

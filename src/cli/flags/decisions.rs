@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use clap::{Args as _, FromArgMatches as _};
+use clap::{Arg, Args as _, FromArgMatches as _};
 use zonewise_hints::cluster::metadata::annotations::CpuTarget;
 use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::records::node::{CONTROL_PLANE_LABELS, NodeRules};
@@ -16,6 +16,36 @@ use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
 use super::given::is_given;
 use super::values;
 use crate::strip::opt_ins::OptInFlags;
+
+/// A flag whose default in the chart differs from that of `serve`.
+pub(in crate::cli) struct ChartDefault {
+    pub flag: &'static str,
+    pub of_chart: &'static str,
+    pub of_serve: &'static str,
+}
+
+pub(in crate::cli) const CHART_DEFAULTS: [ChartDefault; 2] = [
+    ChartDefault {
+        flag: "weights-from",
+        of_chart: "load",
+        of_serve: "capacity",
+    },
+    ChartDefault {
+        flag: "safety-net",
+        of_chart: "true",
+        of_serve: "false",
+    },
+];
+
+/// For the commands that report on a cluster. They assume the chart unless they find an
+/// installation.
+pub(in crate::cli) fn with_chart_default(arg: Arg) -> Arg {
+    let mut defaults = CHART_DEFAULTS.iter();
+    match defaults.find(|it| arg.get_long() == Some(it.flag)) {
+        Some(default) => arg.default_value(default.of_chart),
+        None => arg,
+    }
+}
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
@@ -58,11 +88,21 @@ pub(in crate::cli) struct DecisionArgs {
     opt_in: OptInArgs,
 }
 
-/// Flags that select the nodes and their regions. Messages name them as remedies, so `recommend`
-/// takes them too.
+/// The flags for decisions that `recommend` takes. Messages name those of the nodes as remedies.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Decisions")]
-pub(in crate::cli) struct NodeArgs {
+pub(in crate::cli) struct RecommendDecisionArgs {
+    #[command(flatten)]
+    nodes: NodeArgs,
+    /// Whether the installation's safety net covers the Services with PreferSameZone or PreferClose
+    #[arg(long, default_value_t = true, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set, value_name = "BOOL")]
+    safety_net: bool,
+}
+
+/// Flags that select the nodes and their regions.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Decisions")]
+struct NodeArgs {
     /// Label keys that exclude a node from capacity, separated by commas [default:
     /// node-role.kubernetes.io/control-plane,node-role.kubernetes.io/master]
     #[arg(long, default_values = CONTROL_PLANE_LABELS, hide_default_value = true, value_parser = values::label_key, value_delimiter = ',', value_name = "LABEL,...")]
@@ -143,17 +183,23 @@ impl PlanArgs {
     }
 }
 
-impl NodeArgs {
-    /// Replaces those of the `rules` whose flags the user has set.
-    pub(in crate::cli) fn replace_given(&self, rules: &mut NodeRules) {
+impl RecommendDecisionArgs {
+    /// Replaces those of the `options` whose flags the user has set.
+    pub(in crate::cli) fn replace_given(&self, options: &mut ClusterOptions) {
+        if is_given("safety_net") {
+            options.safety_net = self.safety_net;
+        }
+        let rules = &mut options.store.nodes;
         if is_given("excluded_node_labels") {
-            rules.excluded_labels = without_empty(&self.excluded_node_labels);
+            rules.excluded_labels = without_empty(&self.nodes.excluded_node_labels);
         }
         if is_given("region_label") {
-            rules.region_label.clone_from(&self.region_label);
+            rules.region_label.clone_from(&self.nodes.region_label);
         }
         if is_given("capacity_node_selector") {
-            rules.selector.clone_from(&self.capacity_node_selector);
+            rules
+                .selector
+                .clone_from(&self.nodes.capacity_node_selector);
         }
     }
 
@@ -193,18 +239,36 @@ impl OptInArgs {
 }
 
 impl DecisionArgs {
-    /// Whether the user has set any of these flags.
-    pub(in crate::cli) fn is_any_given() -> bool {
-        let command = Self::augment_args(clap::Command::new("decisions"));
-        let mut flags = command.get_arguments();
-        flags.any(|flag| is_given(flag.get_id().as_str()))
+    /// Whether the user has set one of these flags that `recommend` does not take.
+    pub(in crate::cli) fn is_any_given_beyond_recommend() -> bool {
+        let all = Self::augment_args(clap::Command::new("decisions"));
+        let shared = RecommendDecisionArgs::augment_args(clap::Command::new("recommend"));
+        let is_shared = |flag: &Arg| {
+            shared
+                .get_arguments()
+                .any(|it| it.get_id() == flag.get_id())
+        };
+        let mut flags = all.get_arguments();
+        flags.any(|flag| is_given(flag.get_id().as_str()) && !is_shared(flag))
     }
 
     /// As the chart sets them by default.
     pub(in crate::cli) fn of_chart() -> Self {
         let command = Self::augment_args(clap::Command::new("chart"));
-        let matches = command.get_matches_from(["chart", "--weights-from=load"]);
+        let matches = command
+            .mut_args(with_chart_default)
+            .get_matches_from(["chart"]);
         Self::from_arg_matches(&matches).expect("the flags are valid")
+    }
+
+    /// The options for a command that has found no installation, which would be in this `namespace`.
+    pub(in crate::cli) fn assumed_options(&self, namespace: &str) -> ClusterOptions {
+        let mut options = self.cluster_options_in(namespace);
+        // The chart leaves the net off if `trafficDistribution` is set.
+        if !is_given("safety_net") && self.opt_in.traffic_distribution.is_some() {
+            options.safety_net = false;
+        }
+        options
     }
 
     /// zonewise's own Service, as `namespace/name`.

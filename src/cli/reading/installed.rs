@@ -3,12 +3,12 @@
 use clap::{Arg, ArgMatches, Args, Command};
 use kube::Client;
 use zonewise_client::webhook_configuration::scope::Scope;
-use zonewise_hints::cluster::store::{Cluster, ClusterOptions};
-use zonewise_hints::settings::{Mode, Settings, WeightsFrom};
+use zonewise_hints::cluster::store::ClusterOptions;
+use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_load::{Health, NetInstallation};
 
-use crate::cli::flags::decisions::DecisionArgs;
+use crate::cli::flags::decisions::{CHART_DEFAULTS, DecisionArgs};
 use crate::cli::flags::given::is_given;
 use crate::cli::flags::values;
 use crate::replicas::installed::{Flags, Installed, ScopesError, Search, SearchError, scopes_of};
@@ -20,8 +20,6 @@ type Parse = fn(&Flags) -> Result<ArgMatches, clap::Error>;
 pub(in crate::cli) struct Discovery<A> {
     /// The installation, and the flags `A` with its values. `None` if the command's own flags must do.
     pub found: Option<(Installed, A)>,
-    /// The flags `A` with the chart's defaults, if an installation may exist that can't be read.
-    assumed: Option<A>,
     /// Why settings may be missing.
     pub problem: Option<String>,
     /// Whether even the installation's namespace is unknown.
@@ -35,7 +33,6 @@ impl<A: Args> Discovery<A> {
     pub(in crate::cli) fn absent() -> Self {
         Self {
             found: None,
-            assumed: None,
             problem: None,
             is_elsewhere: false,
             has_failed_read: false,
@@ -43,12 +40,8 @@ impl<A: Args> Discovery<A> {
     }
 
     /// Something may be installed, but its settings can't be read.
-    fn unknown(why: &str, parse: Parse) -> Self {
-        let of_chart = Flags::from([("weights-from".into(), Some("load".into()))]);
+    fn unknown(why: &str) -> Self {
         Self {
-            assumed: parse(&of_chart)
-                .and_then(|it| A::from_arg_matches(&it))
-                .ok(),
             problem: Some(format!("the installation's settings are unknown: {why}")),
             ..Self::absent()
         }
@@ -79,12 +72,16 @@ impl<A: Args> Discovery<A> {
                 return Self {
                     is_elsewhere: matches!(error, SearchError::Elsewhere(_)),
                     has_failed_read: error.is_failed_read(),
-                    ..Self::unknown(&error.to_string(), parse)
+                    ..Self::unknown(&error.to_string())
                 };
             }
         };
 
         let mut flags = installed.flags.clone();
+        for default in CHART_DEFAULTS {
+            let value = Some(default.of_serve.into());
+            flags.entry(default.flag.into()).or_insert(value);
+        }
         let wanted = A::augment_args(Command::new("wanted"));
         let is_wanted = |name: &str| {
             let mut args = wanted.get_arguments();
@@ -101,7 +98,7 @@ impl<A: Args> Discovery<A> {
                 let first_line = message.lines().next().unwrap_or_default();
                 let invalid_value = first_line.trim_start_matches("error: ");
                 let why = format!("{origin} has an {invalid_value}; use a client of its version");
-                return Self::unknown(&why, parse);
+                return Self::unknown(&why);
             }
         };
 
@@ -137,21 +134,22 @@ impl<A: Args> Discovery<A> {
         decisions: &DecisionArgs,
         namespace: &str,
     ) -> ClusterOptions {
-        let mut options = decisions.cluster_options_in(self.namespace_or(namespace));
-        if let Some(installed) = self.installed() {
-            // `serve` decides these in the same way.
-            let has_leader = installed.flag("controller") != Some("false");
-            options.lacks_cpu_samples = installed.flags.contains_key("load-query") || !has_leader;
-            // The chart grants the permission for any of these three settings.
-            options.lacks_metrics_role = installed.flag("measure-load") == Some("false")
-                && installed.flag("weights-from") != Some("load")
-                && !matches!(installed.flag("safety-net"), Some("" | "true"));
-            options.safe_start &= has_leader;
-            options.leader_picks = has_leader && self.mode() != Some(Mode::Off);
-        } else if self.is_unread() && !is_given("safe_start") {
+        let Some(installed) = self.installed() else {
+            let mut options = decisions.assumed_options(namespace);
             // An installation that can't be read may lack the safe start, so no advice relies on it.
-            options.safe_start = false;
-        }
+            options.safe_start &= self.is_absent() || is_given("safe_start");
+            return options;
+        };
+        let mut options = decisions.cluster_options_in(&installed.namespace);
+        // `serve` decides these in the same way.
+        let has_leader = installed.flag("controller") != Some("false");
+        options.lacks_cpu_samples = installed.flags.contains_key("load-query") || !has_leader;
+        // The chart grants the permission for any of these three settings.
+        options.lacks_metrics_role = installed.flag("measure-load") == Some("false")
+            && installed.flag("weights-from") != Some("load")
+            && !matches!(installed.flag("safety-net"), Some("" | "true"));
+        options.safe_start &= has_leader;
+        options.leader_picks = has_leader && self.mode() != Some(Mode::Off);
         options
     }
 
@@ -209,7 +207,7 @@ impl<A: Args> Discovery<A> {
     pub(in crate::cli) fn args_or<'a>(&'a self, own: &'a A) -> &'a A {
         match &self.found {
             Some((_, args)) => args,
-            None => self.assumed.as_ref().unwrap_or(own),
+            None => own,
         }
     }
 
@@ -269,11 +267,6 @@ impl<A: Args> Discovery<A> {
         self.found.is_none() && self.problem.is_none()
     }
 
-    /// Whether something may be installed whose settings are all unknown.
-    pub(in crate::cli) fn is_unread(&self) -> bool {
-        self.found.is_none() && self.problem.is_some()
-    }
-
     /// A user who names a namespace expects an installation there.
     pub(in crate::cli) fn warn_if_absent(&self, namespace: &str) {
         if self.is_absent() && is_given("zonewise_namespace") {
@@ -292,17 +285,6 @@ impl<A: Args> Discovery<A> {
             crate::cli::support::warn(problem);
         }
     }
-}
-
-/// The `settings` for a `cluster` from files. Stored weights show an installation, whose settings
-/// the files lack, so the chart's default applies.
-pub(in crate::cli) fn settings_for_files(mut settings: Settings, cluster: &Cluster) -> Settings {
-    let names = cluster.service_names();
-    let mut services = names.iter().filter_map(|name| cluster.service(name));
-    if !is_given("weights_from") && services.any(|it| it.stored_weights().is_some()) {
-        settings.weights_from = WeightsFrom::Load;
-    }
-    settings
 }
 
 /// Parses the command line again with other defaults, and returns the arguments of the subcommand.

@@ -33,13 +33,12 @@ use self::input::InputReport;
 use self::listing::Listing;
 use self::refusals::Refusals;
 use self::releases::Releases;
-use super::installed::{Discovery, settings_for_files};
+use super::installed::Discovery;
 use super::invalid;
 use crate::cli::flags::bytes::{ByteSource, BytesArgs};
 use crate::cli::flags::connect::{ApiConnection, ClusterArgs};
-use crate::cli::flags::decisions::{DecisionArgs, NodeArgs};
+use crate::cli::flags::decisions::{DecisionArgs, RecommendDecisionArgs};
 use crate::cli::flags::files::FileArgs;
-use crate::cli::flags::given::is_given;
 use crate::cli::flags::prometheus::{PrometheusArgs, Sources};
 use crate::cli::flags::repeat::Invocation;
 use crate::cli::flags::replicas::ReplicaArgs;
@@ -60,7 +59,7 @@ pub(in crate::cli) struct Request<'a> {
     /// installation.
     pub decisions: Option<&'a DecisionArgs>,
     /// For a command that has only these of the decision flags.
-    pub nodes: Option<&'a NodeArgs>,
+    pub some_decisions: Option<&'a RecommendDecisionArgs>,
     pub retention: Retention,
     /// Whether the output shows whole slices.
     pub shows_slices: bool,
@@ -127,9 +126,9 @@ impl View {
         let sources = bytes::sources_for_files(request.prometheus, request.cluster).await?;
         let of_chart = DecisionArgs::of_chart();
         let decisions = request.decisions.unwrap_or(&of_chart);
-        let mut options = decisions.cluster_options_in(&request.replicas.zonewise_namespace);
-        if let Some(nodes) = request.nodes {
-            nodes.replace_given(&mut options.store.nodes);
+        let mut options = decisions.assumed_options(&request.replicas.zonewise_namespace);
+        if let Some(flags) = request.some_decisions {
+            flags.replace_given(&mut options);
         }
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
         let mut writer = Writer::with_options(options);
@@ -141,8 +140,7 @@ impl View {
         let cluster = writer.cluster();
         drop(writer);
         let (detection, kubelet) = Detection::of_files(&mut input).await;
-        let settings = settings_for_files(decisions.settings(), &cluster);
-        let mut surveyor = Surveyor::new(cluster, settings, detection.data_plane());
+        let mut surveyor = Surveyor::new(cluster, decisions.settings(), detection.data_plane());
         surveyor.platform = detection.platform(kubelet, true);
         surveyor.steady = std::mem::take(&mut input.steady);
         surveyor.sampling = input.sampling.clone().map(Rc::new);
@@ -174,13 +172,8 @@ impl View {
         };
         let decisions = discovery.args_or(own);
         let mut options = discovery.options(decisions, &request.replicas.zonewise_namespace);
-        // The chart turns the net on, so borrowed pods are no drift. But `recommend`, which has no
-        // such flags, must not rely on a net that may be off.
-        if request.decisions.is_some() && discovery.is_unread() && !is_given("safety_net") {
-            options.safety_net = decisions.settings().traffic_distribution.is_none();
-        }
-        if let Some(nodes) = request.nodes {
-            nodes.replace_given(&mut options.store.nodes);
+        if let Some(flags) = request.some_decisions {
+            flags.replace_given(&mut options);
         }
         let own_namespace = options.store.own_namespace.clone().unwrap_or_default();
 
@@ -324,16 +317,6 @@ impl View {
         self.surveyor.peaks = self.peaks(filter).await.into();
     }
 
-    /// Whether [`Self::ask_recommend`] can leave out this command's flags for decisions.
-    pub(in crate::cli) fn decides_like_recommend(&self) -> bool {
-        if self.installed.is_some() {
-            return !DecisionArgs::is_any_given();
-        }
-        // The chart's defaults replace all settings but those that have shaped the cache.
-        let of_chart = DecisionArgs::of_chart().cluster_options_in(&self.own_namespace);
-        self.surveyor.cluster.options().store == of_chart.store
-    }
-
     /// Whether the samples are those of `recommend`.
     pub(in crate::cli) fn can_recommend(&self, filter: &Filter) -> bool {
         let has_limits = self.files().is_some() || reads_all_limits(&self.surveyor.cluster, filter);
@@ -359,18 +342,9 @@ impl View {
         self.surveyor.cluster = picked.into();
     }
 
-    /// Lets the reports repeat what `recommend` says. Without an installation, that command assumes
-    /// the chart's defaults.
+    /// Lets the reports repeat what `recommend` says.
     pub(in crate::cli) fn ask_recommend(&mut self, filter: &Filter) {
         let mut advisor = self.surveyor.clone();
-        if self.installed.is_none() {
-            let of_chart = DecisionArgs::of_chart();
-            let mut options = of_chart.cluster_options_in(&self.own_namespace);
-            // An installation that can't be read may lack the safe start.
-            options.safe_start &= !self.lacks_settings;
-            advisor.cluster = advisor.cluster.with_options(options).into();
-            advisor.settings = of_chart.settings();
-        }
         // Only files have the pods of the Services that are not selected.
         let filter = &match self.files() {
             Some(_) => Recommendation::scope(&advisor.cluster, filter),

@@ -26,7 +26,8 @@ pub(in crate::cli) fn json_line(
 pub(in crate::cli) fn yaml(out: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
     let text = serde_saphyr::to_string(value).map_err(io::Error::other)?;
     writeln!(out, "---")?;
-    // The library leaves bidirectional controls in plain text, which has no escapes. JSON is YAML too.
+    // The library leaves bidirectional controls in plain text, which has no escapes. JSON is YAML
+    // too.
     if text.contains(needs_escape) {
         return write_json(out, value);
     }

@@ -260,9 +260,23 @@ fn legacy(name: &str, counts: [usize; 3], on_nodes: bool) -> Endpoints {
 }
 
 pub async fn mirrored(ns: &TestNamespace<'_>) {
+    ns.auto_by_hand("nowhere").await;
+    ns.create(&legacy("nowhere", [4, 4, 1], false)).await;
+    let nowhere = ns.slices_with_ready("nowhere", 9).await;
     ns.auto_by_hand("on-nodes").await;
     ns.create(&legacy("on-nodes", [4, 4, 1], true)).await;
-    let slices = ns.slices_with_ready("on-nodes", 9).await;
+    let created = ns.slices_with_ready("on-nodes", 9).await;
+
+    // The first write lacks the UID of the Service, and a later one has that of the slice.
+    let slices = eventually("the mirrored slice is hinted", async || {
+        let slice = ns.resubmit(&created[0]).await;
+        if slice.endpoints.iter().any(|it| it.hints.is_some()) {
+            Ok(vec![slice])
+        } else {
+            Err("it has no hints".into())
+        }
+    })
+    .await;
     assert!(
         endpoints(&slices).all(|e| e.zone.is_none()),
         "{}",
@@ -274,9 +288,7 @@ pub async fn mirrored(ns: &TestNamespace<'_>) {
     let slices = ns.slices_with_ready("on-nodes", 12).await;
     assert_hinted(&slices, [4, 4, 4]);
 
-    ns.auto_by_hand("nowhere").await;
-    ns.create(&legacy("nowhere", [4, 4, 1], false)).await;
-    assert_unhinted(&ns.slices_with_ready("nowhere", 9).await);
+    assert_unhinted(&[ns.resubmit(&nowhere[0]).await]);
     ns.logged("nowhere", "Strip", "NoZoneSpecified").await;
 }
 

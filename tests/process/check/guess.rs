@@ -154,7 +154,7 @@ async fn check_calls_its_answer_a_guess() {
 }
 
 #[tokio::test]
-async fn check_names_the_services_whose_connections_the_end_of_a_borrowing_resets() {
+async fn check_names_the_services_that_resets_leave_unprotected() {
     let by_packet = json!({"enable-service-topology": "true"});
     let by_socket = by_packet.clone().with("/kube-proxy-replacement", "true");
     let node_port =
@@ -176,15 +176,11 @@ async fn check_names_the_services_whose_connections_the_end_of_a_borrowing_reset
         *slice = slice.take().by_controller();
         for flag in ["--pre", "--safety-net"] {
             let line = finding_with(case.server(), "safety-net", &[flag]).await;
-            assert_eq!(
-                has(&line, "message", "resets"),
-                remedy.is_some(),
-                "{line:#}"
-            );
+            assert_eq!(has(&line, "message", "reset"), remedy.is_some(), "{line:#}");
             let Some(remedy) = remedy else { continue };
             assert_eq!(line["status"], "warning");
             assert_eq!(line["services"], json!(["media/thumbs"]));
-            assert!(has(&line, "advice", remedy) && has(&line, "advice", "safety-net=false"));
+            assert!(has(&line, "advice", remedy));
         }
     }
 }

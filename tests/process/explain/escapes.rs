@@ -4,7 +4,6 @@ use serde_json::Value;
 use zonewise_test_support::workloads::{TOPOLOGY_MODE, Workload, dump, nodes};
 
 use crate::binary::{stderr, stdout};
-use crate::builders::{Build as _, zoneless_node};
 use crate::dumps::Folder;
 
 const STEERING: [char; 7] = [
@@ -19,14 +18,11 @@ fn folder() -> Folder {
     let text = text();
     let workload = |name: &str| Workload::new(&format!("shop/{name}"), [2, 2, 2], 200);
     let workloads = [
-        workload(&format!("web{text}")),
         workload("other").annotated(TOPOLOGY_MODE, &text),
         workload("typo").annotated("zonewise.dev/heuristic", &text),
         workload("key").annotated(&format!("zonewise.dev/{text}"), "1"),
     ];
-    let mut others = nodes([4; 3]);
-    others.push(zoneless_node(&text, 4).readiness("False"));
-    Folder::with("a", dump(&others, &workloads))
+    Folder::with("a", dump(&nodes([4; 3]), &workloads))
 }
 
 #[test]
@@ -51,9 +47,8 @@ fn json_and_yaml_keep_the_value() {
         let printed = folder.run(&format!("explain -f a -o {output}"));
         let report: Value = serde_saphyr::from_str(stdout(&printed)).unwrap();
         let mut services = report["services"].as_array().unwrap().iter();
-        assert!(
-            services.any(|it| it["name"] == format!("web{}", text())),
-            "{output}"
-        );
+        let other = services.find(|it| it["name"] == "other").unwrap();
+        let message = other["message"].as_str().unwrap();
+        assert!(message.contains('\u{202e}'), "{output}: {message}");
     }
 }

@@ -264,3 +264,84 @@ fn all_is_not_well_if_the_safety_net_ignores_a_misspelt_mode() {
         "{message}"
     );
 }
+
+/// The objects of `web`, after a `change` that drops those for which it returns false.
+fn changed(web: &Workload, mut change: impl FnMut(&mut Value) -> bool) -> Folder {
+    let mut objects = [nodes([8; 3]), web.objects()].concat();
+    objects.retain_mut(&mut change);
+    Folder::with("a", dump(&objects, &[]))
+}
+
+#[track_caller]
+fn assert_not_measured(folder: &Folder, part: &str) {
+    assert_verdict(folder, ACTIVE, "NotMeasured");
+    let message = record(folder, ACTIVE)["verdict"]["message"].to_string();
+    assert!(message.contains(part), "{message}");
+}
+
+#[test]
+fn all_is_not_well_beside_a_zone_without_samples() {
+    assert_verdict(&files(&in_same_zone([300; 3])), ACTIVE, "Healthy");
+    let folder = changed(&in_same_zone([990, 300, 300]), |it| {
+        let is_in_a = it["metadata"]["name"] == "web-p0" || it["metadata"]["name"] == "web-p1";
+        it["kind"] != "PodMetrics" || !is_in_a
+    });
+    assert_not_measured(&folder, "a whole zone");
+}
+
+#[test]
+fn all_is_not_well_with_unread_limits() {
+    let folder = changed(&in_same_zone([990; 3]), |it| it["kind"] != "Pod");
+    assert_not_measured(&folder, "limits are unknown");
+}
+
+#[test]
+fn all_is_not_well_at_one_core_of_four() {
+    let with_four_cores = |millicores| {
+        changed(&in_same_zone(millicores), |it| {
+            if it["kind"] == "Pod" {
+                it["spec"]["containers"][0]["resources"]["limits"]["cpu"] = "4".into();
+            }
+            true
+        })
+    };
+    assert_not_measured(&with_four_cores([1000; 3]), "one core");
+    assert_not_measured(&with_four_cores([1000, 500, 500]), "one core");
+    assert_verdict(&with_four_cores([500; 3]), ACTIVE, "Healthy");
+    assert_verdict(&with_four_cores([2000; 3]), ACTIVE, "Healthy");
+}
+
+#[test]
+fn a_service_without_a_ready_pod_is_a_problem_unless_it_is_scaled_to_zero() {
+    let with_conditions = |conditions: Option<Value>| {
+        changed(&in_same_zone([10; 3]), |it| {
+            if let Some(endpoints) = it.get_mut("endpoints").and_then(Value::as_array_mut) {
+                endpoints.retain(|_| conditions.is_some());
+                for endpoint in endpoints {
+                    endpoint["conditions"] = conditions.clone().unwrap();
+                    *endpoint = endpoint.take().without("/hints");
+                }
+            }
+            true
+        })
+    };
+    let down = with_conditions(Some(json!({"ready": false})));
+    assert_verdict(&down, ACTIVE, "Problem");
+    assert_eq!(record(&down, ACTIVE)["safetyNet"]["state"], "Unknown");
+    let ending = json!({"ready": false, "terminating": true});
+    assert_verdict(&with_conditions(Some(ending)), ACTIVE, "NotMeasured");
+    assert_verdict(&with_conditions(None), ACTIVE, "NotMeasured");
+}
+
+#[test]
+fn even_hints_do_not_clear_the_earlier_ones() {
+    let even = |tuning| {
+        let web = with_overlap([990, 300, 300]).with_even_hints();
+        files(&web.storing("zone-a=1.0,zone-b=1.0,zone-c=1.0", tuning))
+    };
+    let after_narrow_hints = even("spread=100");
+    assert_verdict(&after_narrow_hints, ACTIVE, "Problem");
+    let message = record(&after_narrow_hints, ACTIVE)["verdict"]["message"].to_string();
+    assert!(message.contains("earlier"), "{message}");
+    assert_verdict(&even("spread=100,cause=start"), ACTIVE, "HotPod");
+}

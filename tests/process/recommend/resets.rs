@@ -88,7 +88,13 @@ fn known_resets_stop_every_action_and_name_their_remedy() {
         let workloads = one_for_each_action().map(|it| it.annotated(FOLLOWS_HINTS, "true"));
         let folder = cluster(&data_plane, &workloads);
         for service in recommend(&folder, "")["services"].as_array().unwrap() {
-            assert_eq!(outcome(service), RESETS, "{service}");
+            let is_covered = service["name"] == "safetynet";
+            let reason = if is_covered {
+                "the net can't protect it"
+            } else {
+                RESETS
+            };
+            assert_eq!(outcome(service), reason, "{service}");
             assert!(service["message"].to_string().contains(remedy), "{service}");
         }
         let preview = &folder.report("--safety-net -f a")["safetyNetPreview"];

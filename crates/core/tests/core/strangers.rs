@@ -82,6 +82,10 @@ fn with_secrets(shop: Value) -> Arc<Cluster> {
 
 /// The answers of both webhooks to a person's write.
 fn answers(cluster: &Cluster, object: &Value, old: Option<&Value>) -> String {
+    answers_in("shop", cluster, object, old)
+}
+
+fn answers_in(namespace: &str, cluster: &Cluster, object: &Value, old: Option<&Value>) -> String {
     let kind = object["kind"].as_str().unwrap();
     let group = if kind == "EndpointSlice" {
         "discovery.k8s.io"
@@ -92,7 +96,7 @@ fn answers(cluster: &Cluster, object: &Value, old: Option<&Value>) -> String {
         "uid": "1",
         "kind": {"group": group, "version": "v1", "kind": kind},
         "operation": if old.is_some() { "UPDATE" } else { "CREATE" },
-        "namespace": "shop",
+        "namespace": namespace,
         "userInfo": {"username": "jane"},
         "object": object,
         "oldObject": old,
@@ -166,8 +170,10 @@ fn any_other_review_gets_the_same_answer_whatever_is_stored() {
     for (key, value) in [(HEURISTIC, "Overlap"), (THRESHOLD, "secret"), (MODE, "Off")] {
         let secret = with_secrets(namespace("shop").annotated(key, value));
         for (object, old) in &writes {
-            let answer = |cluster| answers(cluster, object, old.as_ref());
-            assert_eq!(answer(&secret), answer(&plain), "{key}: {object} {old:?}");
+            for namespace in ["shop", "shop/x"] {
+                let answer = |cluster| answers_in(namespace, cluster, object, old.as_ref());
+                assert_eq!(answer(&secret), answer(&plain), "{key}: {object} {old:?}");
+            }
         }
     }
 }
@@ -190,6 +196,11 @@ fn a_new_service_is_checked_by_itself() {
     // Its Namespace opts it in, so "no hints" would be false.
     let inheriting = answer(service("new").annotated(THRESHOLD, "0.3"));
     assert!(!inheriting.contains("warnings"), "{inheriting}");
+    let spread = service("new").annotated("zonewise.dev/spread", "50%");
+    let spread = answer(spread.annotated("service.kubernetes.io/topology-mode", "Auto"));
+    assert!(!spread.contains("no effect"), "{spread}");
+    let net = answer(service("new").annotated("zonewise.dev/safety-net", "true"));
+    assert!(net.contains("safety-net has no effect"), "{net}");
 }
 
 #[test]

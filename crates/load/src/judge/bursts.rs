@@ -37,11 +37,12 @@ pub(super) struct BurstWatch {
     futile: usize,
     /// The last window with a burst.
     seen_in: usize,
-    /// A reading without a busy pod. It is from an earlier window than `next_calm`, because a sample
-    /// can already have a part of a surge.
+    /// A reading without a busy pod. It is from an earlier window than `next_calm`, because a
+    /// sample can already have a part of a surge.
     calm: Loads,
-    /// The first such reading of a window, and that window.
-    next_calm: (Loads, usize),
+    /// The first such reading of the window `next_calm_in`.
+    next_calm: Loads,
+    next_calm_in: usize,
     /// The only busy pod, and the end of its first busy sample.
     lone: Option<(PodId, Timestamp)>,
     /// The pod whose spread has yet to show its effect, and the reading that called for it.
@@ -76,8 +77,9 @@ impl BurstWatch {
 
         let earlier = self.lone.take();
         let [only] = busy else {
-            if busy.is_empty() && self.next_calm.1 != window {
-                (self.calm, _) = std::mem::replace(&mut self.next_calm, (loads, window));
+            if busy.is_empty() && self.next_calm_in != window {
+                self.calm = std::mem::replace(&mut self.next_calm, loads);
+                self.next_calm_in = window;
             }
             return None;
         };
@@ -101,8 +103,8 @@ impl BurstWatch {
         (self.futile == 0 && self.helped.is_none()) || window - self.seen_in > MEMORY
     }
 
-    /// A spread has brought relief once the other pods have taken a part of the pod's excess. It was
-    /// futile if that excess is gone before.
+    /// A spread has brought relief once the other pods have taken a part of the pod's excess. It
+    /// was futile if that excess is gone before.
     fn judge_help(&mut self, loads: &Loads) {
         let Some((pod, before)) = self.helped.take() else {
             return;

@@ -7,11 +7,14 @@
 //! pods are at 95 % and 65 % of their limits. The first counts as 80 %, because new hints would not move what it does on top.
 //! But a pod without any headroom counts in full if Overlap gives it more than the average traffic.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::usage::pod_resources::Usage;
 use zonewise_hints::cluster::usage::samples::Sample;
+use zonewise_hints::cluster::usage::threads::PINNED;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Basis, Pressure, Utilization};
 use zonewise_hints::planner::counts::ROUNDING;
 
@@ -191,6 +194,8 @@ pub fn assess<'a>(
         mean: mean(shown.pods.iter().map(|it| it.usage.share())),
         basis: busiest.usage.basis,
         assumes_one_thread: busiest.usage.assumes_one_thread(),
+        is_at_one_core: is_at_one_core(service, &all),
+        has_unmeasured_zone: has_unmeasured_zone(service, all.iter().chain(&isolated)),
         pressure,
         sidecar,
         sample_seconds: mean(all.iter().map(seconds)),
@@ -211,6 +216,22 @@ pub fn assess<'a>(
             .collect(),
         busy: containers.into_iter().flat_map(|it| it.busy).collect(),
     })
+}
+
+fn is_at_one_core(service: &CachedService<'_>, all: &[PodUsage<'_>]) -> bool {
+    let unstated = all.iter().filter(|it| it.usage.basis != Basis::Annotation);
+    let most = unstated.map(|it| it.usage.cores).fold(0.0, f64::max);
+    PINNED.contains(&most) && !service.states_threads
+}
+
+fn has_unmeasured_zone<'a>(
+    service: &CachedService<'_>,
+    measured: impl Iterator<Item = &'a PodUsage<'a>>,
+) -> bool {
+    let measured: BTreeSet<Option<u16>> = measured.map(|it| it.zone).collect();
+    let all = pods(&service.snapshot);
+    let mut ready = all.iter().filter(|(_, endpoint)| endpoint.is_ready());
+    ready.any(|(_, endpoint)| !measured.contains(&service.snapshot.zone_of(endpoint).counted()))
 }
 
 /// The same container in all pods of a region.

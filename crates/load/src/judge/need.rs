@@ -42,8 +42,13 @@ pub(crate) struct MeasuredNeed {
 impl MeasuredNeed {
     /// Whether one pod could carry all traffic.
     pub fn is_quiet(&self) -> bool {
-        self.pods <= 1.0
+        fits_one_pod(self.pods)
     }
+}
+
+/// Whether one pod could carry all of the traffic, if that needs so many `pods` at their target.
+pub fn fits_one_pod(pods: f64) -> bool {
+    pods <= 1.0
 }
 
 /// A pod that can take traffic.

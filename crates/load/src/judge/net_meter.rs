@@ -92,7 +92,8 @@ impl NamespaceLoad<'_> {
         let pods = PodHistory::default();
         let mut busy = BusyWatch::default();
         let (window, is_new) = (0, true);
-        let shares = busy.observe(&service, &pods, window, SignedDuration::ZERO);
+        let window_length = SignedDuration::ZERO;
+        let shares = busy.observe(&service, &pods, window, window_length);
         let pod_loads = service.pod_loads(since, &pods);
         let input = Reading::new(&service, window, &pod_loads, is_new, &busy, &pods);
         let mut meter = NetMeter::default();

@@ -14,8 +14,8 @@
 //!    that a lost pod still gets help.
 //! 7. **Without samples,** nothing corrects a plan whose clients have moved. So after three hours,
 //!    a Service that borrows is spread fully, which suits any demand.
-//! 8. **Where the data plane resets connections,** no help begins, and no need is stored. Help
-//!    that is in progress ends by the rules above.
+//! 8. **Where the data plane resets connections,** no help begins. Help that is in progress ends
+//!    by the rules above, and only that has a stored need.
 //!
 //! Auto and PreferZone get only the spread, and store no need (`relief.rs`).
 //!
@@ -271,7 +271,13 @@ impl NetMemory {
         let mut blank = shared.demand.clone();
         blank.forget_measurable();
         let comparison = Comparison::new(service, &service.present).with_spread(0);
-        let update = comparison.update_to(Some(&blank.shares()), cause)?;
+        let demand = blank.shares();
+        let weights = if is_relief(service) {
+            None
+        } else {
+            Some(&*demand)
+        };
+        let update = comparison.update_to(weights, cause)?;
         let planned = comparison.predict(update.stored.clone());
         if comparison.has_same_hints(&planned) || comparison.burdens_failing_zone(&planned) {
             return None;
@@ -280,6 +286,12 @@ impl NetMemory {
         self.is_estimate_void = true;
         Some(update)
     }
+}
+
+/// Whether these rules only lend Auto or PreferZone a spread. Such a Service stores no need, and
+/// returns with its own weights.
+fn is_relief(service: &CachedService<'_>) -> bool {
+    service.net.is_none()
 }
 
 /// The next spread does not lend pods that were lent in vain and have lost their own load.
@@ -303,6 +315,10 @@ fn react(shared: &mut Shared, reading: Reading<'_>, estimate: &[f64]) -> Option<
     if !service.would_reset() {
         let need = service.net.map(|_| need_of_busy_pods(service));
         return shared.react(reading, estimate, need, need::raise);
+    }
+    // A spread in progress must still leave out dead pods, and wait while pods are busy.
+    if service.has_own_spread() {
+        return shared.react(reading, estimate, service.tuning().need, need::raise);
     }
     // Only this rule ends the hints that an opt-in has left.
     if service.net == Some(Net::Inherited) {
@@ -329,7 +345,8 @@ fn spread_unmeasured(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpd
         return None;
     }
     let borrows_as_before = service.net == Some(Net::Inherited) && !service.keeps_to_own_zones();
-    if service.would_reset() || (!service.is_helped() && !borrows_as_before) {
+    let is_relieved = is_relief(service) && service.has_own_spread();
+    if service.would_reset() || !(service.is_helped() || borrows_as_before || is_relieved) {
         return None;
     }
     let widest = Tuning {
@@ -359,7 +376,7 @@ fn narrow(shared: &mut Shared, reading: Reading<'_>) -> Result<WeightsUpdate, Sp
 
     // The need must cover the pods that were added since the spread began.
     let mut need = service.tuning().need;
-    if service.net.is_some()
+    if !is_relief(service)
         && let Some(measured) = &reading.busy.measured_need
     {
         need = need.max(Some(Need::of(RESERVE * measured.pods)));
@@ -369,8 +386,7 @@ fn narrow(shared: &mut Shared, reading: Reading<'_>) -> Result<WeightsUpdate, Sp
         let comparison = Comparison::new(service, &demand)
             .with_need(need)
             .with_spread(step.max(service.fixed_spread()));
-        // Auto and PreferZone return with their own weights.
-        let ends_relief = service.net.is_none() && step.max(service.fixed_spread()) == 0;
+        let ends_relief = is_relief(service) && step.max(service.fixed_spread()) == 0;
         let weights = if ends_relief { None } else { Some(&*demand) };
         let review = comparison.change_to(weights, cause);
         if let Some(update) = review.map_err(SpreadWait::Hold)?

@@ -25,8 +25,11 @@ impl Relief {
     ) -> Option<WeightsUpdate> {
         let service = reading.service;
         let ended = learner.take();
-        let mut config_hash = service.config_hash_for_relief();
-        config_hash.take_if(|_| service.would_reset());
+        let config_hash = if service.would_reset() {
+            None
+        } else {
+            service.config_hash_for_relief()
+        };
         self.is_possible = config_hash.is_some();
         let config_hash = config_hash?;
         if let Some(ended) = ended {

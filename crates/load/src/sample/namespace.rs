@@ -249,8 +249,8 @@ impl<'a> CachedService<'a> {
         params.allows_relief().then(|| self.hash_of(params))
     }
 
-    /// Whether the loop follows the rules of the safety net. Auto and PreferZone share them, because
-    /// they too only need help for a while.
+    /// Whether the loop follows the rules of the safety net. Auto and PreferZone share them,
+    /// because they too only need help for a while.
     pub(crate) fn has_net_rules(&self) -> bool {
         let is_relieved = |it: &PlanParams| it.stands_in || it.allows_relief();
         self.net.is_some() || self.params.as_ref().is_some_and(is_relieved)

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 use strum::Display;
+use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::words::Keyword;
 
 /// What to change on a Service.
@@ -38,6 +39,9 @@ pub struct Recommended {
     pub message: String,
     /// The traffic in zone in the end.
     pub in_zone_share: Option<f64>,
+    /// The hints at which the steps end, for an opted-in Service that has yet to get its start.
+    #[serde(skip)]
+    pub forecast: Option<Quality>,
     /// Whether it warns that the first hints of the Service's own opt-in could fill a pod.
     #[serde(skip)]
     pub is_warning: bool,

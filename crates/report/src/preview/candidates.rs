@@ -21,7 +21,7 @@ use zonewise_hints::decide::policy::headroom::NET_TARGET;
 use zonewise_hints::decide::policy::{Cover, NetSwitch, Policy};
 use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::settings::Settings;
-use zonewise_load::float;
+use zonewise_load::{fits_one_pod, float};
 
 use super::assumption::with_field;
 use super::demand::{Container, Demand};
@@ -209,5 +209,5 @@ fn has_headroom(fullness: &Fullness, pods: &BTreeMap<Arc<str>, usize>) -> bool {
 
 /// Whether no placement of the connections takes a pod beyond the safety net's target.
 fn fits_into_one_pod(fullness: &Fullness, pods: &BTreeMap<Arc<str>, usize>) -> bool {
-    (fullness.mean + fullness.unready) * float(pods.values().sum()) < NET_TARGET
+    fits_one_pod((fullness.mean + fullness.unready) * float(pods.values().sum()) / NET_TARGET)
 }

@@ -2,7 +2,7 @@
 //!
 //! 1. An exclusion, an opt-out or an accelerator allows no action. An opted-in Service also gets
 //!    none if its first hints could fill a pod, because zonewise writes those once it is installed.
-//! 2. A Service under the safety net, or with Overlap, stays as it is.
+//! 2. A Service under the safety net, or with Overlap, stays as it is, and shows its verdict.
 //! 3. A Service with `PreferSameZone` alone gets `SafetyNet`.
 //! 4. A Service that would gain gets `Overlap`, if the webhook would give it a safe start and the
 //!    limit on rewrites has room.
@@ -14,10 +14,11 @@
 //! With over eight zones to plan as one, only rule 5 gives an action. No action takes a Service
 //! back, so whoever follows the actions twice has nothing left to do.
 
+mod no_action;
 mod opt_in;
-mod reached;
 mod refusal;
 mod same_zone;
+mod steps;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -28,21 +29,20 @@ use zonewise_hints::cluster::metadata::annotations::{SPREAD, TopologyMode};
 use zonewise_hints::cluster::records::service::ServiceRecord;
 use zonewise_hints::cluster::store::{Cluster, ServiceState};
 use zonewise_hints::decide::Snapshot;
-use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::{NetSwitch, Policy};
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::heuristic::Heuristic;
-use zonewise_hints::planner::reason::{ReasonName, Skip};
+use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::planner::zone_set::ZoneSet;
 use zonewise_hints::settings::Mode;
 use zonewise_hints::words::{sentence, share};
-use zonewise_load::{FullPod, ONE_THREAD, Silence, SpreadWait, is_among_idle_pods};
+use zonewise_load::Silence;
 
 use super::change::ServiceChange;
 use super::effect::Effect;
 use super::guess::guesses;
-use super::overlap::{OverlapPlan, OverlapTrial};
-use super::verdict::{ActionVerdict, Choice, MORE_CPU, OPTED_OUT, WhyNoAction};
+use super::overlap::OverlapTrial;
+use super::verdict::{ActionVerdict, Choice, OPTED_OUT, WhyNoAction};
 use crate::advice::findings::INVALID_ANNOTATION;
 use crate::advice::output::DoubtReport;
 use crate::cost::Credit;
@@ -51,21 +51,16 @@ use crate::input::survey::{Depth, Survey};
 use crate::preview::outlook::{Protection, outlook};
 use crate::preview::{FULL, NoForecast, PeakLoad};
 use crate::records::category::Category;
-use crate::records::diagnosis::Condition;
 use crate::records::facts::ObjectFault;
 use crate::records::row::ServiceRow;
 use crate::records::service::{ServiceAnalysis, ServiceReport};
-use crate::records::trouble::Trouble;
-use crate::safety_net::{NetReport, NetState};
 use crate::trials::dry_run::DryRun;
 use crate::trials::gaps::missing_input;
 
 const FEW_PODS: &str = "too few pods";
 const IGNORED: &str = "hints are ignored";
 const NO_DATA: &str = "not enough data";
-const NO_SAFE_STEP: &str = "no step is safe";
 const UNPROTECTED: &str = "the net can't protect it";
-const BORROWS: &str = "it borrows pods";
 
 /// For the Service `namespace/name`, on which the annotations of the `planned` cluster have this
 /// `effect`. `None` if only its slices exist.
@@ -305,31 +300,17 @@ impl Subject<'_> {
         if let Some(verdict) = self.limited_by_device() {
             return verdict;
         }
-        if self.uses_overlap && self.row.pressure.is_some() {
-            return self.with_full_pod("A pod is nearly full.");
-        }
-        if self.row.trouble == Some(Trouble::Flapping) {
-            let verdict = self.full_record(self.survey).and_then(|it| it.verdict);
-            return ActionVerdict::none(Trouble::FLAPPING, verdict.map_or_default(|it| it.message));
-        }
-        if let Some(Trouble::DeadPods(_)) = self.row.trouble
-            && (self.row.safety_net.is_some() || self.row.category == Category::Hinted)
-        {
-            let message = "Some of its pods are dead, but still count as ready. Ask again once \
-                           they are replaced.";
-            return ActionVerdict::none("dead pods", message);
-        }
-        if let Some(net) = &self.row.safety_net {
-            return self.under_net(net);
+        if self.row.safety_net.is_some() || self.must_recover_first() {
+            return self.by_verdict();
         }
         if self.row.reason_name() == Some(ReasonName::LeftToKubernetes) {
             return self.add_net();
         }
         if self.uses_overlap && !self.row.has_unseen_opt_in() {
-            return self.under_overlap();
+            return self.with_steps(self.by_verdict());
         }
         if self.row.reason_name() == Some(ReasonName::InvalidAnnotation) {
-            return self.as_it_is();
+            return self.by_verdict();
         }
         let overlap = self.opt_in();
         let needs_own_setting = self.objections.contains(&Objection::UnseenOptIn);
@@ -357,25 +338,6 @@ impl Subject<'_> {
 
     fn is_malformed(&self) -> bool {
         self.row.reason_name() == Some(ReasonName::UnreadableObject)
-    }
-
-    /// What the first line of `explain` says.
-    fn condition(&self) -> Option<Condition> {
-        Some(self.full_record(self.survey)?.verdict?.state)
-    }
-
-    /// The verdict on a Service with hints, whose `facts` say that a pod is nearly full.
-    fn with_full_pod(&self, facts: &str) -> ActionVerdict {
-        let pods = self.survey.loads.cpu(self.name).pods;
-        let (busiest, mean) = pods.map_or((1.0, 1.0), |it| (it.busiest, it.mean));
-        let mut verdict = ActionVerdict::short_of_cpu(facts, busiest, mean);
-        if self.condition() == Some(Condition::HintsOverload) {
-            verdict = verdict.blaming_hints(facts, self.name);
-        }
-        if pods.is_some_and(|it| it.assumes_one_thread) {
-            verdict.message = format!("{} {ONE_THREAD}", verdict.message);
-        }
-        verdict
     }
 
     /// The verdict where a spread would need more zones than a hint can name. Zones can't share pods
@@ -420,32 +382,6 @@ impl Subject<'_> {
         finding.map_or_else(|| sentence(&caveat.summary), str::to_owned)
     }
 
-    /// Adds the row's problem and its remedies to the `sentences`.
-    fn with_why(&self, sentences: &str) -> String {
-        if self.row.why.is_empty() {
-            return sentences.to_owned();
-        }
-        format!("{sentences} In short: {}.", self.row.why)
-    }
-
-    /// The verdict on a Service with a spread of the loop, if no sample can narrow it.
-    fn waits_for_metrics(&self) -> Option<ActionVerdict> {
-        let why = self.measure().err()?;
-        let lacks_samples = matches!(
-            why,
-            NoForecast::Load(Silence::MissingSamples { .. } | Silence::StaleSamples)
-        );
-        if !lacks_samples {
-            return None;
-        }
-        let cause = why.cause(self.survey.platform.is_from_files);
-        let message = format!("It has Overlap, and its spread stays while {cause}.");
-        Some(ActionVerdict {
-            remedy: Some("the pods' metrics"),
-            ..ActionVerdict::held_back(WhyNoAction::NoData, NO_DATA, message)
-        })
-    }
-
     fn lacks_data(&self, why: &NoForecast) -> ActionVerdict {
         let cause = why.cause(self.survey.platform.is_from_files);
         let message = format!("Its headroom is unknown, because {cause}.");
@@ -461,99 +397,9 @@ impl Subject<'_> {
         }
     }
 
-    /// The traffic in zone once the load loop has narrowed the `present` spread toward the `fixed`
-    /// one. `None` if no step is known to be safe.
-    fn in_zone_once_narrowed(&self, present: u8, fixed: u8) -> Option<f64> {
-        let plan = self.trial.plan(present)?;
-        let narrowed = self.trial.narrowed(&plan, fixed, self.mean_for_loop()?)?;
-        Some(narrowed.quality.in_zone)
-    }
-
-    /// Whether the pods' load is known, and a lower one would allow a step from the `present` spread.
-    fn would_narrow_if_idle(&self, present: u8) -> bool {
-        let Some(plan) = self.trial.plan(present) else {
-            return false;
-        };
-        let if_idle = self.trial.narrowed(&plan, self.own_spread(), 0.0);
-        if_idle.is_some() && self.mean_for_loop().is_some()
-    }
-
-    /// The average pod's share of the capacity that the load loop gives it.
-    fn mean_for_loop(&self) -> Option<f64> {
-        let mean = self.survey.loads.cpu(self.name).pods?.mean_fullness()?;
-        match self.measure() {
-            Ok(load) if load.assumes_one_thread => Some(mean.max(load.mean)),
-            _ => Some(mean),
-        }
-    }
-
-    /// Adds to the `verdict` how far the load loop would narrow the hints of an `even` load.
-    /// Returns false if no step is safe.
-    fn forecast_steps(
-        &self,
-        verdict: &mut ActionVerdict,
-        even: &OverlapPlan,
-        load: &PeakLoad,
-    ) -> bool {
-        // For pods without a limit, the loop guesses a smaller capacity than the safety net does.
-        let weakest = load.counted.max(self.mean_for_loop().unwrap_or(0.0));
-        let narrowed = self.trial.narrowed(even, self.own_spread(), weakest);
-        let in_zone = narrowed.map(|it| it.quality.in_zone);
-        verdict.raises_threshold = narrowed.is_some_and(|it| it.raised.is_some());
-        // The loop needs no further action, so the first step leads all the way.
-        verdict.first_step = in_zone.or(Some(even.quality.in_zone));
-        verdict.end = verdict.first_step;
-        if in_zone.is_none() {
-            let mut advice =
-                "So expect no gain until the load falls, or you add pods or CPU.".to_owned();
-            if is_among_idle_pods(load.counted, load.mean) {
-                advice = format!("Other pods have headroom. {}", sentence(FullPod::ADVICE));
-            }
-            verdict.message = format!(
-                "{} With a pod at {}, no step away from an even load is safe. {advice}",
-                verdict.message,
-                share(Some(weakest))
-            );
-        }
-        in_zone.is_some()
-    }
-
     /// The spread that the Service has by its own annotation, or 0.
     fn own_spread(&self) -> u8 {
         self.snapshot.annotations().valid_spread()
-    }
-
-    /// The verdict on a Service that has a heuristic, and that no action would help.
-    fn as_it_is(&self) -> ActionVerdict {
-        if self.row.changes || self.row.category == Category::Excluded {
-            let message = "Its slices lack the planned hints. If that lasts, run zonewise check.";
-            ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
-        } else if self.row.category == Category::Hinted && !self.row.problem && self.row.uneven {
-            fine("Its load is uneven, but every pod has headroom.")
-        } else if self.row.category == Category::Hinted && !self.row.problem {
-            self.reached()
-        } else if self.row.category == Category::Hinted && self.row.pressure.is_some() {
-            self.with_full_pod("A pod is nearly full.")
-        } else if self.row.category == Category::Hinted
-            && self.condition() == Some(Condition::HotPod)
-        {
-            let message = format!(
-                "A pod is overloaded, but not by hints. {}",
-                sentence(FullPod::ADVICE)
-            );
-            ActionVerdict::none("a hot pod", message)
-        } else if self.row.category == Category::Hinted {
-            let message = self.with_why("It has hints, but they do not solve its problem.");
-            ActionVerdict::none("its hints do not suffice", message)
-        } else if self.row.reason_name() == Some(ReasonName::InvalidAnnotation) {
-            let message = "zonewise plans no hints until an annotation is corrected.";
-            ActionVerdict::none(INVALID_ANNOTATION, self.with_why(message))
-        } else if self.row.category == Category::Kept {
-            let message = self.with_why("Its hints stay as they are.");
-            ActionVerdict::none("no decision is possible", message)
-        } else {
-            ActionVerdict::none("no hints are safe", self.with_why("It gets no hints."))
-        }
     }
 
     /// The verdict on a Service that its owner, or Kubernetes, keeps away from zonewise.
@@ -610,32 +456,6 @@ impl Subject<'_> {
         None
     }
 
-    fn under_net(&self, net: &NetReport) -> ActionVerdict {
-        if net.state == NetState::Unprotected {
-            let message = net.message_with_remedy();
-            return ActionVerdict::held_back(WhyNoAction::Unprotected, UNPROTECTED, message);
-        }
-        let load = self.survey.loads.load(self.name);
-        if let Some(Err(Silence::RecentChange | Silence::Rollout)) = load.map(|it| it.measurement) {
-            let wait = "Its pods or hints have just changed. Take another sample in two minutes.";
-            let Some(borrowing) = &net.borrowing else {
-                return ActionVerdict::held_back(WhyNoAction::Waits, "waits for samples", wait);
-            };
-            let message = format!("{} {wait}", borrowing.message);
-            return ActionVerdict::held_back(WhyNoAction::Waits, BORROWS, message);
-        }
-        let message = format!("The safety net covers it. {}", net.message);
-        if self.row.trouble == Some(Trouble::Overload) {
-            return self.with_full_pod(&format!("{message} A pod is nearly full."));
-        }
-        if net.borrowing.is_none() {
-            return fine(message);
-        }
-        let in_zone = share(self.row.now.in_zone_share);
-        let message = format!("Its hints keep {in_zone} in zone. {message}");
-        ActionVerdict::held_back(WhyNoAction::Done, BORROWS, message)
-    }
-
     fn add_net(&self) -> ActionVerdict {
         if let Some(verdict) = self.too_many_zones(true) {
             return verdict;
@@ -670,61 +490,6 @@ impl Subject<'_> {
         }
         let change = ServiceChange::same_zone(None, true);
         ActionVerdict::act(Action::SafetyNet, change, "it lacks the net", message)
-    }
-
-    fn under_overlap(&self) -> ActionVerdict {
-        if self.has_idle_peers {
-            let message = format!("Its spread stays, because {}.", SpreadWait::IdlePeer);
-            return ActionVerdict::none(Skip::IdlePods.brief(), message);
-        }
-        let tuning = self.snapshot.tuning();
-        let spread = tuning.spread;
-        let mut verdict = self.as_it_is();
-        if spread > self.snapshot.fixed_spread() && !self.row.changes {
-            if let Some(verdict) = self.waits_for_metrics() {
-                return verdict;
-            }
-            let message = "It has Overlap. The load loop narrows its spread in steps, as far as \
-                           the pods keep their headroom.";
-            let mut why = WhyNoAction::Waits;
-            if tuning.is_start {
-                why = WhyNoAction::Starts;
-            }
-            verdict = ActionVerdict::held_back(why, "the loop narrows its spread", message);
-            verdict.end = self.in_zone_once_narrowed(spread, self.own_spread());
-            if spread < EVEN && verdict.end.is_none() && self.would_narrow_if_idle(spread) {
-                let message = format!(
-                    "It has Overlap, with a spread of {spread}%. At the present load, a narrower \
-                     one could fill a pod. So expect no more gain until the load falls, or you \
-                     add pods or CPU."
-                );
-                let verdict = ActionVerdict {
-                    remedy: Some(MORE_CPU),
-                    ..ActionVerdict::none(NO_SAFE_STEP, message)
-                };
-                return match self.measure() {
-                    Ok(load) if load.assumes_one_thread => verdict.noting_guess(&load),
-                    _ => verdict,
-                };
-            }
-        }
-
-        // An even load does not show where the clients are, so the loop may find no safe step.
-        let starts = would_start(self.snapshot, self.name, self.survey.settings);
-        verdict.needs_safe_start = starts;
-        if (starts || spread == EVEN)
-            && let Ok(load) = self.measure()
-            && let Some(even) = self.trial.plan(EVEN)
-            && !self.forecast_steps(&mut verdict, &even, &load)
-        {
-            verdict.reason = NO_SAFE_STEP.into();
-            if !is_among_idle_pods(load.counted, load.mean) {
-                verdict.remedy = Some(MORE_CPU);
-            }
-            verdict.why_no_action = None;
-            return verdict.noting_guess(&load);
-        }
-        verdict
     }
 
     /// The verdict on a Service that its owner has opted in before zonewise runs, if its first

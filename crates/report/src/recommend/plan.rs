@@ -284,11 +284,16 @@ fn harmed_once_placed(
     annotated: &BTreeSet<String>,
     choices: &BTreeMap<Arc<str>, Choice>,
 ) -> Vec<WithoutAnnotation> {
+    // These have a gain to lose, and the waiting Service may never get a place.
+    let placed = choices.values().filter(|it| it.effect == Effect::Placed);
+    let with_place: BTreeSet<&str> = placed.map(|it| split(&it.service).0).collect();
+
     let mut harmed = Vec::new();
     for (name, choice) in choices {
         let (namespace, _) = split(name);
         if choice.effect != Effect::Skipped(Skip::RewriteLimit)
             || !annotated.contains(namespace)
+            || with_place.contains(namespace)
             || overlap_gain(planned, name, survey.settings) < Some(MIN_CHANGE)
         {
             continue;

@@ -4,8 +4,8 @@ use std::cell::OnceCell;
 use std::sync::Arc;
 
 use serde::Serialize;
-use zonewise_hints::words::{Keyword, sentence};
-use zonewise_load::{FullPod, is_among_idle_pods};
+use zonewise_hints::planner::keep::Quality;
+use zonewise_hints::words::Keyword;
 
 use super::change::ServiceChange;
 use super::effect::Effect;
@@ -59,6 +59,8 @@ pub(super) struct ActionVerdict {
     pub assumes_one_thread: bool,
     pub needs_safe_start: bool,
     pub lacks_forecast: bool,
+    /// The hints at which the steps from an even load end.
+    pub forecast: Option<Quality>,
     /// Whether the forecast lets the load loop raise the default threshold.
     pub raises_threshold: bool,
     /// Whether the Service has the action only because its Namespace gets the annotation.
@@ -93,36 +95,6 @@ impl ActionVerdict {
             why_no_action: Some(why_no_action),
             ..Self::none(reason, message)
         }
-    }
-
-    /// Adds the remedy to the `facts` about a Service whose `busiest` pod lacks headroom.
-    pub(super) fn short_of_cpu(facts: &str, busiest: f64, mean: f64) -> Self {
-        if !is_among_idle_pods(busiest, mean) {
-            let message = format!("{facts} If that lasts, add pods or CPU.");
-            return Self {
-                remedy: Some(MORE_CPU),
-                ..Self::none("too busy", message)
-            };
-        }
-        let message = format!(
-            "{facts} Other pods have headroom. {}",
-            sentence(FullPod::ADVICE)
-        );
-        Self::none("a hot pod", message)
-    }
-
-    /// Adds to a verdict of [`Self::short_of_cpu`] that the hints of the `service` favour the pod.
-    pub(super) fn blaming_hints(mut self, facts: &str, service: &str) -> Self {
-        let relief = format!("To even the traffic now, see zonewise explain {service}.");
-        if self.remedy == Some(MORE_CPU) {
-            self.message = format!("{} {relief}", self.message);
-            return self;
-        }
-        let message = format!(
-            "{facts} Other pods have headroom. {relief} If the pod stays full, {}.",
-            FullPod::ADVICE
-        );
-        Self::none("its hints overload a pod", message)
     }
 
     pub(super) fn act(

@@ -30,7 +30,7 @@ pub enum Condition {
     HotPod,
     /// It has another problem, such as drifted or missing hints, or an overload of unknown cause.
     Problem,
-    /// It has no problem, but its load is unknown.
+    /// It has no problem, but its load or its headroom is unknown.
     NotMeasured,
     /// It has no problem at its measured load.
     Healthy,
@@ -49,18 +49,26 @@ pub struct Diagnosis {
 }
 
 impl Diagnosis {
-    /// `now` has the figures of the stored hints. `None` for slices without a Service.
+    /// `now` has the figures of the stored hints. It `has_outlier` if the busiest pod is far above
+    /// those with the same hints. `None` for slices without a Service.
     pub(super) fn of(
         run: &DryRun<'_>,
         row: &ServiceRow,
         now: &ServiceFigures,
         advice: &Advice<'_>,
+        has_outlier: bool,
     ) -> Option<Self> {
         run.record()?;
         let load = load(run, row);
         let problem = |message: &str| Self::new(Condition::Problem, message.into());
         Some(match row.trouble {
-            Some(Trouble::Overload) => Self::of_overload(run, row, now, advice, &load),
+            Some(Trouble::NoReadyPod) => {
+                problem("No pod of the Service is ready. Check the pods' probes and logs.")
+            }
+            Some(Trouble::Overload) => {
+                let is_only_an_outlier = has_outlier && !advice.demand_overloads();
+                Self::of_overload(run, row, now, is_only_an_outlier, &load)
+            }
             Some(Trouble::Flapping) => problem(&flapping(run)?),
             Some(Trouble::FaultyHints) => problem(fault(run, row)),
             Some(Trouble::DeadPods(pods)) => problem(&format!(
@@ -99,7 +107,7 @@ impl Diagnosis {
         run: &DryRun<'_>,
         row: &ServiceRow,
         now: &ServiceFigures,
-        advice: &Advice<'_>,
+        is_only_an_outlier: bool,
         load: &str,
     ) -> Self {
         if let Some(unclear) = unclear_cause(run, row, now) {
@@ -109,7 +117,15 @@ impl Diagnosis {
         if row.pressure == Some(Pressure::Full) {
             return Self::short_of_cpu(run, now, load);
         }
-        let is_by_hints = hints_favour_pods(run, now) && !is_only_an_outlier(row, advice);
+        let is_by_hints = hints_favour_pods(run, now) && !is_only_an_outlier;
+        if !is_by_hints && has_had_uneven_hints(run) {
+            let message = format!(
+                "A pod is overloaded.{load} Its hints are even now, but connections that were \
+                 opened under earlier ones stay on their pods. If it lasts, restart that pod or \
+                 its clients."
+            );
+            return Self::new(Condition::Problem, message);
+        }
         Self::overloaded(run, is_by_hints, load)
     }
 
@@ -195,15 +211,30 @@ fn flapping(run: &DryRun<'_>) -> Option<String> {
 
 /// Why a Service without a problem is not known to be healthy, if so.
 fn unknown_load(run: &DryRun<'_>, row: &ServiceRow, load: &str) -> Option<&'static str> {
-    let may_be_full = |pods: Utilization| pods.mean_fullness().is_none_or(|mean| mean > BUSY);
+    const UNREAD_LIMITS: &str =
+        "No problem is known, but the pods' CPU limits are unknown, so they may be full.";
     if row.ready_endpoints == 0 && row.category != Category::Ineligible {
         Some("zonewise sees no ready endpoint of the Service.")
     } else if run.snapshot.capacity().frozen {
         Some("No problem is known, but most nodes are NotReady, so pods may be dead.")
     } else if load.is_empty() {
         Some("No problem is known, but the pods' load is not measured.")
-    } else if run.cpu.pods.is_some_and(may_be_full) {
+    } else {
+        run.cpu.pods.map_or(Some(UNREAD_LIMITS), doubt)
+    }
+}
+
+/// Why `pods` that seem to have headroom may lack it.
+fn doubt(pods: Utilization) -> Option<&'static str> {
+    if pods.has_unmeasured_zone {
+        Some("No problem is known, but the pods of a whole zone lack samples or limits.")
+    } else if pods.mean_fullness().is_none_or(|mean| mean > BUSY) {
         Some("No problem is known, but the pods have no CPU limit, and may be full.")
+    } else if pods.is_at_one_core {
+        Some(
+            "No problem is known, but the busiest pod uses about one core. If it has one thread, \
+             it is full.",
+        )
     } else {
         None
     }
@@ -289,10 +320,11 @@ fn hints_favour_pods(run: &DryRun<'_>, now: &ServiceFigures) -> bool {
     run.is_proxied() && !run.has_ignored_hints() && now.favours_pods()
 }
 
-/// Whether the busiest pod is far above those with the same hints, and the hints suit the others.
-fn is_only_an_outlier(row: &ServiceRow, advice: &Advice<'_>) -> bool {
-    let details = row.measured.as_ref().and_then(|it| it.details.as_ref());
-    details.is_some_and(|it| it.hottest_is_outlier) && !advice.demand_overloads()
+/// Whether zonewise has evened out or removed earlier hints, which may have filled the pod.
+fn has_had_uneven_hints(run: &DryRun<'_>) -> bool {
+    let tuning = run.snapshot.tuning();
+    let has_widened = tuning.spread == EVEN && !tuning.is_start;
+    has_widened || run.overall.reason == Some(Reason::Skipped(Skip::FullPod))
 }
 
 /// What is wrong with the hints of a row that [has faulty ones](ServiceRow::has_faulty_hints).

@@ -189,12 +189,18 @@ impl ServiceRow {
         let is_faulty = drifted || has_hint_problem;
         let trouble = Trouble::of(run, after, net.as_ref(), measured.as_ref(), is_faulty);
         let lacks_hints = matches!(category, Category::NotOptedIn | Category::Stripped);
-        let recommended = recommended.filter(|it| lacks_hints || it.has_action() || it.is_warning);
-
         let (mut now_effect, mut after_effect) = match advice.takeover() {
             Some((own, planned)) => (now.report(Some(own)), after.report(Some(planned))),
             None => (now.effect(run), after.effect(run)),
         };
+        // The decided hints lack the safe start, from which the load may allow only a few steps.
+        let mut forecast = recommended.and_then(|it| it.forecast);
+        forecast.take_if(|it| after_effect.in_zone_share < Some(it.in_zone + MIN_CHANGE));
+        if forecast.is_some() {
+            after_effect = after.report(forecast);
+        }
+        let recommended = recommended
+            .filter(|it| lacks_hints || it.has_action() || it.is_warning || forecast.is_some());
         let without_hints = now.report_without_hints();
         let counting = Counting::new(run, without_hints);
         let uncounted_in_zone = counting.take_uncounted(&mut now_effect);
@@ -442,7 +448,7 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     let reason = run.overall.reason.as_ref().map(brief_reason);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
-        Category::Idle if row.fault.is_some() => {}
+        Category::Idle if row.fault.is_some() || run.is_down() => {}
         Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
             parts.push(row.category.label());
         }
@@ -460,8 +466,10 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
         parts.push(&dead);
     }
 
-    if row.trouble == Some(Trouble::Flapping) {
-        parts.push(Trouble::FLAPPING);
+    match row.trouble {
+        Some(Trouble::Flapping) => parts.push(Trouble::FLAPPING),
+        Some(Trouble::NoReadyPod) => parts.push(Trouble::NO_READY_POD),
+        _ => {}
     }
 
     if row.loses_by_decision() {

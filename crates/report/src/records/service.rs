@@ -8,9 +8,10 @@ use zonewise_hints::planner::reason::Reason;
 use zonewise_load::Fit;
 
 use super::category::Category;
-use super::diagnosis::Diagnosis;
+use super::diagnosis::{Condition, Diagnosis};
 use super::row::ServiceRow;
 use super::spread::SpreadReport;
+use super::trouble::Trouble;
 use crate::advice::Advice;
 use crate::advice::output::{DemandReport, LoadRemedy, PlacementStep, RemedyReport};
 use crate::facts::measured::{Measured, MeasuredDetails};
@@ -35,6 +36,9 @@ pub struct ServiceReport {
     pub row: ServiceRow,
     /// Whether all is well; `None` for slices without a Service.
     pub verdict: Option<Diagnosis>,
+    /// The verdict on the load alone. Only the state `Problem` has it, because that can hide it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_verdict: Option<Diagnosis>,
     /// The overload threshold, as a fraction.
     pub threshold: f64,
     /// Where the zones' shares come from.
@@ -162,6 +166,16 @@ impl ServiceAnalysis<'_> {
         self.advice.measured_weights(self.fit.as_ref())
     }
 
+    /// `None` for slices without a Service.
+    pub fn diagnosis(&self, run: &DryRun<'_>) -> Option<Diagnosis> {
+        self.diagnosis_of(run, &self.row)
+    }
+
+    fn diagnosis_of(&self, run: &DryRun<'_>, row: &ServiceRow) -> Option<Diagnosis> {
+        let has_outlier = self.fit.as_ref().is_some_and(|it| it.hottest.is_outlier);
+        Diagnosis::of(run, row, &self.now, &self.advice, has_outlier)
+    }
+
     /// `lasts` if the leader has seen the overload last.
     pub fn into_report(mut self, run: &DryRun<'_>, lasts: bool) -> ServiceReport {
         self.advice.complete(lasts);
@@ -204,6 +218,7 @@ impl ServiceAnalysis<'_> {
         };
         let mut notes = advice.notes();
         notes.extend(notes::dead_pods(run, after));
+        notes.extend(notes::without_ports(run));
         // Beside a share of the pods' CPU capacity, a load above the average would read as a full pod.
         let net = self.row.safety_net.as_ref();
         let shows_capacity = net.is_some_and(|it| it.fullest.is_some());
@@ -224,8 +239,10 @@ impl ServiceAnalysis<'_> {
             .after
             .iter()
             .map(|slice| SliceReport::cached(slice, &after.capacity));
+        let verdict = self.diagnosis(run);
         ServiceReport {
-            verdict: Diagnosis::of(run, &self.row, &self.now, advice),
+            load_verdict: self.load_verdict(run, verdict.as_ref()),
+            verdict,
             threshold: run.threshold().as_fraction(),
             weights: WeightsReport::new(run),
             message,
@@ -250,6 +267,18 @@ impl ServiceAnalysis<'_> {
             input_indexes: Vec::new(),
             stored: Vec::new(),
         }
+    }
+
+    /// The verdict that the Service would have if only its load could be a problem.
+    fn load_verdict(&self, run: &DryRun<'_>, verdict: Option<&Diagnosis>) -> Option<Diagnosis> {
+        if verdict?.state != Condition::Problem {
+            return None;
+        }
+        let row = ServiceRow {
+            trouble: self.row.trouble.filter(|it| *it == Trouble::Overload),
+            ..self.row.clone()
+        };
+        self.diagnosis_of(run, &row)
     }
 
     /// Returns the message and the cause.

@@ -5,13 +5,15 @@ use zonewise_hints::cluster::usage::utilization::{BUSY, Utilization};
 use zonewise_load::has_headroom;
 
 use crate::facts::measured::MeasuredReport;
-use crate::safety_net::{NetReport, NetState};
+use crate::safety_net::NetReport;
 use crate::trials::dry_run::DryRun;
 use crate::trials::figures::ServiceFigures;
 
 /// The kind of a problem. If several apply, a Service has the first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Trouble {
+    /// The Service has pods, and none of them is ready.
+    NoReadyPod,
     /// A pod lacks headroom, or is far above the average and may lack it.
     Overload,
     /// The pods of one zone keep losing and regaining readiness.
@@ -27,6 +29,8 @@ pub(crate) enum Trouble {
 impl Trouble {
     /// [`Self::Flapping`] in a few words.
     pub(crate) const FLAPPING: &str = "pods keep losing readiness";
+    /// [`Self::NoReadyPod`] in a few words.
+    pub(crate) const NO_READY_POD: &str = "no pod is ready";
 
     /// `after` has the figures of the decided hints.
     pub(super) fn of(
@@ -36,9 +40,11 @@ impl Trouble {
         measured: Option<&MeasuredReport>,
         has_faulty_hints: bool,
     ) -> Option<Self> {
-        let is_unprotected = net.is_some_and(|it| it.state == NetState::Unprotected);
+        let is_unprotected = net.is_some_and(|it| it.lacks_protection(run));
         let dead_pods = dead_pods(run, after);
-        if has_overload(run.cpu.pods, measured) {
+        if run.is_down() {
+            Some(Self::NoReadyPod)
+        } else if has_overload(run.cpu.pods, measured) {
             Some(Self::Overload)
         } else if run.cpu.flapping_zone.is_some() {
             Some(Self::Flapping)

@@ -10,6 +10,8 @@ use super::placement;
 use crate::trials::command::annotate;
 use crate::trials::dry_run::DryRun;
 
+pub(super) const RESETS: &str = "Resets";
+
 /// The cause and the remedy are lowercase clauses.
 pub(super) struct NetObstacle {
     pub name: &'static str,
@@ -169,7 +171,7 @@ impl NetObstacle {
     fn in_resets(run: &DryRun<'_>) -> Option<Self> {
         let remedy = run.survey.platform.resets(run.snapshot.service()?)?;
         let cause = "the data plane would reset open connections when a borrowing ends";
-        Some(Self::no_help("Resets", cause, remedy))
+        Some(Self::no_help(RESETS, cause, remedy))
     }
 
     fn in_regions(run: &DryRun<'_>) -> Option<Self> {

@@ -369,6 +369,15 @@ impl<'a> DryRun<'a> {
             && !self.snapshot.capacity().capacity.has_too_many_zones()
     }
 
+    /// Whether the Service has pods and none is ready. One that is scaled to zero has none.
+    pub fn is_down(&self) -> bool {
+        let endpoints = || self.before.iter().flat_map(|slice| &slice.endpoints);
+        self.is_proxied()
+            && self.gap.is_none()
+            && endpoints().any(|it| !it.terminating)
+            && !endpoints().any(EndpointRecord::is_ready)
+    }
+
     pub fn lacks_routes(&self) -> bool {
         self.survey.lacks_routes
     }

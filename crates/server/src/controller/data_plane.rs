@@ -40,7 +40,8 @@ impl DataPlaneReader {
         }
     }
 
-    /// Reads again unless the last read is younger than `max_age`.
+    /// Reads again unless the last read is younger than `max_age`. A refusal counts as a read, and
+    /// a failure does not.
     pub(crate) async fn read(&self, max_age: Duration) -> DataPlaneRead {
         let mut reads = self.reads.lock().await;
         if let Some((at, read)) = &reads.last
@@ -63,7 +64,9 @@ impl DataPlaneReader {
             platform,
             error,
         };
-        reads.last = Some((Instant::now(), read.clone()));
+        if !detection.has_failed() {
+            reads.last = Some((Instant::now(), read.clone()));
+        }
         read
     }
 }

@@ -15,7 +15,7 @@ use zonewise_report::{
     Sort, Totals,
 };
 
-use super::fail_on::{Basis, FailOn};
+use super::fail_on::{Basis, FailOn, Loads};
 use super::services::{self, ServiceArgs};
 use super::{ExplainArgs, ExplainOutput, needed_help};
 use crate::cli::reading::view::bytes::ByteStatus;
@@ -33,7 +33,7 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
             "--fail-on invalid needs all annotations, which replicas do not keep; remove --live",
         ));
     }
-    if args.decisions.cluster_options().safety_net {
+    if args.asks_for_preview() {
         return Err(Failure::usage(
             "--safety-net asks for a preview, and --live for what the installation does; remove one of them",
         ));
@@ -58,12 +58,13 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
     if let Some(warning) = traffic.and_then(TrafficSummary::warning) {
         warn(&warning);
     }
-    let basis = Basis {
+    let mut basis = Basis {
         has_samples: replica.summary.totals.measured.is_some(),
         bytes: traffic.map(|traffic| ByteStatus::of_replica(traffic, &replica.summary.totals)),
         stored_rewrites: replica.summary.rewrites.slices,
         ..Basis::default()
     };
+    prepare_gate(args, &replica, &filter, &mut basis).await?;
     let explained = show(args, replica, &detection, &filter, &if_empty, basis).await;
     // Scripts take an empty standard output of `--problems` to mean that all is well.
     if let Some(note) = note
@@ -76,6 +77,30 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         warn(&format!("{problem}; {advice}"));
     }
     explained
+}
+
+/// Adds what `--fail-on` must know of the selected Services, whether or not they are listed.
+async fn prepare_gate(
+    args: &ExplainArgs,
+    replica: &LiveReplica,
+    filter: &Filter,
+    basis: &mut Basis,
+) -> Result<(), Failure> {
+    if args.fail_on.is_empty() {
+        return Ok(());
+    }
+    let selection = Filter {
+        problems: false,
+        ..filter.clone()
+    };
+    // Like `--problems`, `--needed-help` lists nothing if all is well.
+    basis.selects_nothing = !args.needed_help && names(replica, &selection).await?.is_empty();
+    if args.fail_on.contains(&FailOn::Overload) {
+        let records: Vec<ServiceReport> = replica.services(&selection, Detail::Full).await?;
+        basis.set_facts(records.iter().map(|record| &record.row));
+        basis.loads = Loads::of_replica(&records);
+    }
+    Ok(())
 }
 
 /// Like `ExplainArgs::show`, but asks the replica for the detail that the output needs.
@@ -93,10 +118,6 @@ async fn show(
         warn_of_failing_load(&replica.summary, rows.iter().copied());
     };
     if !args.is_list() {
-        if args.fail_on.contains(&FailOn::Overload) {
-            let rows: Vec<ServiceRow> = replica.services(filter, Detail::Rows).await?;
-            basis.set_facts(rows.iter());
-        }
         let load = replica.summary.load.as_ref();
         let measures = load.is_some_and(|it| it.state != LoadState::Off);
         let mut records: Vec<ServiceReport> = replica.services(filter, Detail::Full).await?;

@@ -12,7 +12,7 @@ use zonewise_load::Health;
 use zonewise_report::{Action, Recommendation, ServiceAction, WhyNoAction};
 
 use super::Answer;
-use crate::cli::flags::decisions::NodeArgs;
+use crate::cli::flags::decisions::RecommendDecisionArgs;
 use crate::cli::reading::view::data_plane::{self, Interest};
 use crate::cli::reading::view::{Origin, View};
 use crate::cli::render;
@@ -33,7 +33,7 @@ pub(super) fn of_version(view: &View) -> Option<&'static str> {
 
 /// The actions are safe only if zonewise counts the same nodes as this run.
 fn of_node_flags() -> Option<String> {
-    let values = NodeArgs::given_values();
+    let values = RecommendDecisionArgs::given_values();
     if values.is_empty() {
         return None;
     }

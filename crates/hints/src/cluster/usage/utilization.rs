@@ -77,6 +77,10 @@ pub struct Utilization {
     pub basis: Basis,
     /// Whether that capacity is only the guess that the pod has one thread.
     pub assumes_one_thread: bool,
+    /// Whether the container with the most CPU uses about one core, and may have only one thread.
+    pub is_at_one_core: bool,
+    /// Whether the figures have none of the ready pods of some zone.
+    pub has_unmeasured_zone: bool,
     /// `None` if pods have headroom and none is busy.
     pub pressure: Option<Pressure>,
     /// The container behind these shares, if it uses less CPU than the rest of its pod.

@@ -15,6 +15,7 @@ use crate::cluster::parse::wire::{Metadata, Service, Wire as _};
 use crate::cluster::records::service::{ServiceRecord, TrafficDistribution, is_exposed};
 use crate::cluster::records::service_facts::ServiceFacts;
 use crate::cluster::records::slice::{AddressType, SliceRecord};
+use crate::cluster::split;
 use crate::cluster::store::Cluster;
 use crate::decide::input::callers::{CallerCounts, CallerProblem};
 use crate::decide::pipeline::service::{ServiceDecision, decide_service};
@@ -40,7 +41,7 @@ pub(super) fn faults(
     let cluster = if is_known {
         cluster
     } else {
-        &as_stranger_sees(cluster, request.namespace(), &name)
+        &as_stranger_sees(cluster, &name)
     };
     let snapshot = Snapshot::take(cluster, Some(&name));
 
@@ -71,14 +72,17 @@ pub(super) fn faults(
     }
 
     let policy = Policy::of(&snapshot, &name, settings);
+    let cover = policy.cover;
+    faults.extend(without_safety_net(&snapshot, cover));
     // The other warnings could be false, if the Namespace opts the Service in.
     if !is_known && policy.source.is_none() && record.hints_unused.is_none() {
         return Ok(faults);
     }
     let opts_in = has_own_annotations(&record, object.metadata());
-    faults.extend(unused_spread(&snapshot, &name, settings));
-    let cover = policy.cover;
-    faults.extend(without_safety_net(&snapshot, cover));
+    // The Namespace can replace the heuristic of `topology-mode: Auto`.
+    if is_known || record.annotations.heuristic.is_some() {
+        faults.extend(unused_spread(&snapshot, &name, settings));
+    }
     if opts_in {
         faults.extend(open_connections(&snapshot, &object, &name, settings));
     }
@@ -97,7 +101,9 @@ pub(super) fn faults(
 }
 
 /// The `cluster` without the Service `name`, and without the annotations of its Namespace.
-fn as_stranger_sees(cluster: &Cluster, namespace: &str, name: &str) -> Cluster {
+fn as_stranger_sees(cluster: &Cluster, name: &str) -> Cluster {
+    // A made-up request can have a slash in its namespace, so this splits as a snapshot does.
+    let (namespace, _) = split(name);
     cluster
         .assuming([(name.into(), Arc::default())])
         .assuming_namespaces([(namespace.into(), Arc::default())])

@@ -90,7 +90,7 @@ impl Subject<'_> {
     fn without_gain(&self) -> ActionVerdict {
         const NO_GAIN: &str = "Overlap would keep no more in zone.";
         if self.row.category == Category::Hinted {
-            return self.as_it_is();
+            return self.by_verdict();
         }
         if let Some(about_pods) = self.about_pods() {
             let message = format!("{NO_GAIN} {about_pods}");
@@ -99,7 +99,7 @@ impl Subject<'_> {
         if matches!(self.row.category, Category::NotOptedIn | Category::Skipped) {
             return ActionVerdict::none("no gain", NO_GAIN);
         }
-        self.as_it_is()
+        self.by_verdict()
     }
 
     /// Sentences about the pods that stand in the way of Overlap, if they do.

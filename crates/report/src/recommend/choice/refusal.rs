@@ -4,6 +4,7 @@ use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::decide::policy::headroom::NET_TARGET;
 use zonewise_hints::planner::reason::{Reason, Skip};
 use zonewise_hints::words::{sentence, share};
+use zonewise_load::fits_one_pod;
 
 use super::{IGNORED, Subject};
 use crate::advice::findings::{KAFKA, code_of};
@@ -135,7 +136,7 @@ impl Subject<'_> {
         let state = match self.measure() {
             Ok(load) if load.is_idle => "Its pods are idle, so that is unknown".to_owned(),
             // Another rule is in the way.
-            Ok(load) if self.in_one_pod(&load) < NET_TARGET => return None,
+            Ok(load) if fits_one_pod(self.in_one_pod(&load) / NET_TARGET) => return None,
             Ok(load) => format!("It would be at {}", share(Some(self.in_one_pod(&load)))),
             Err(why) => {
                 let cause = why.cause(self.survey.platform.is_from_files);

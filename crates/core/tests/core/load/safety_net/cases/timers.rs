@@ -44,17 +44,29 @@ fn a_spread_that_brought_no_relief_is_not_repeated() {
 
 #[test]
 fn a_real_overload_beside_timers_gets_help_at_once() {
-    let full_seconds = |minutes_of_timers, demand: [f64; 3]| {
+    let full_seconds = |minutes_of_timers, ticks, demand: [f64; 3]| {
         let mut case = net_at(6);
-        case.run_timers(minutes_of_timers, 9);
+        case.run_timers(minutes_of_timers, ticks);
         assert!(!case.borrows());
         case.send(10, &demand).full
     };
     let surge = [1.3, 0.4, 0.4];
-    assert!(full_seconds(60, surge) <= full_seconds(0, surge));
-    // Only its length tells a surge in one zone from a timer.
     let in_one_zone = [1.3, 0.12, 0.12];
-    assert!(full_seconds(60, in_one_zone) <= full_seconds(0, in_one_zone) + 60);
+    for (ticks, longest_wait) in [(9, 60), (24, 240)] {
+        assert!(full_seconds(90, ticks, surge) <= full_seconds(0, ticks, surge));
+        // Only its length tells a surge in one zone from a timer.
+        let without_timers = full_seconds(0, ticks, in_one_zone);
+        assert!(full_seconds(90, ticks, in_one_zone) <= without_timers + longest_wait);
+    }
+}
+
+#[test]
+fn a_spread_that_brings_relief_ends_the_waits() {
+    let mut case = net_at(6);
+    case.run_timers(60, 9);
+    let waited = case.send(6, &[1.3, 0.12, 0.12]).full;
+    case.send(100, &QUIET);
+    assert!(case.send(6, &[1.3, 0.12, 0.12]).full < waited);
 }
 
 #[test]
