@@ -117,11 +117,23 @@ impl LiveReplica {
         }
     }
 
+    /// Says since when the replica's data is old, if it is.
+    pub(crate) fn staleness(&self) -> Option<String> {
+        let since = self.summary.stale_since.as_ref()?.0;
+        let pod = &self.pod.name;
+        Some(format!(
+            "pod {pod} can't watch the cluster, so its data is from {since:.0}"
+        ))
+    }
+
     /// The replica's own problems, each with advice.
     pub(crate) fn warnings(&self) -> Vec<(String, &'static str)> {
         let pod = &self.pod.name;
         let failing = &self.summary.failing_services;
         let mut warnings = Vec::from_iter(other_version(pod, &self.summary.replica));
+        if let Some(problem) = self.staleness() {
+            warnings.push((problem, "see its log"));
+        }
         if !self.summary.selectors_known {
             warnings.push((
                 format!("pod {pod} has not read the webhook's selectors, so it assumes that they exclude no Service"),

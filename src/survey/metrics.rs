@@ -13,6 +13,7 @@ use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::store::routed::routed_endpoints;
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::decide::policy::Cover;
 use zonewise_hints::words;
 use zonewise_report::{Filter, Survey, may_be_candidate};
@@ -32,7 +33,7 @@ const NO_PODS: &str =
 /// limits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// The Services under the safety net.
+    /// The Services under the safety net, and those whose safe start needs a forecast.
     Report,
     /// Those, and the Services that may be candidates.
     Preview,
@@ -47,7 +48,10 @@ pub(crate) enum Purpose {
 impl Purpose {
     fn needs_limits(self, survey: &Survey<'_>, name: &str) -> bool {
         let cluster = survey.cluster;
-        if Cover::of(&Snapshot::take(cluster, Some(name)), name, survey.settings).is_some() {
+        let snapshot = Snapshot::take(cluster, Some(name));
+        if Cover::of(&snapshot, name, survey.settings).is_some()
+            || would_start(&snapshot, name, survey.settings)
+        {
             return true;
         }
         match self {

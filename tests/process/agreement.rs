@@ -306,7 +306,11 @@ fn a_folder_with_a_file_for_each_object_reads_like_one_file() {
             folder.add(&format!("parts/{number:03}.json"), object.to_string());
         }
         let [whole, parts] = ["cluster", "parts"].map(|it| folder.report(&format!("-A -f {it}")));
-        assert!(by_name(&whole, "/category").values().any(|it| it == "Hinted"));
+        assert!(
+            by_name(&whole, "/category")
+                .values()
+                .any(|it| it == "Hinted")
+        );
         assert_eq!(parts["services"], whole["services"], "seed {seed}");
         assert_eq!(parts["totals"], whole["totals"], "seed {seed}");
     }
@@ -337,7 +341,11 @@ async fn all_interfaces_have_the_same_cost() {
         let cost = explained["totals"]["traffic"]["monthlyCost"]["now"].as_f64();
         let cost = cost.unwrap();
         assert!(cost > 0.0);
-        let is_near = |other: &Value| other.as_f64().is_some_and(|it| (it / cost - 1.0).abs() < 0.005);
+        let is_near = |other: &Value| {
+            other
+                .as_f64()
+                .is_some_and(|it| (it / cost - 1.0).abs() < 0.005)
+        };
 
         let advice = folder.run(&format!("recommend -o json -f cluster {flags}"));
         let advice: Value = serde_json::from_str(stdout(&advice)).unwrap();

@@ -39,6 +39,7 @@ use crate::builders::Build as _;
 use crate::dumps::Folder;
 
 const FOLLOWS_HINTS: &str = "recommend.zonewise.dev/follows-hints";
+const WITHOUT_NET: &str = "--safety-net=false";
 const EQUAL_ZONES: [u32; 3] = [8, 8, 8];
 const TWO_EACH: [usize; 3] = [2, 2, 2];
 

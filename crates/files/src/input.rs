@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 use zonewise_hints::cluster::facts::signs::ProxiedServices;
 use zonewise_hints::cluster::parse::wire::Wire as _;
-use zonewise_hints::cluster::records::slice::EndpointRecord;
+use zonewise_hints::cluster::records::slice::{EndpointRecord, SliceRecord};
 use zonewise_hints::cluster::store::{Resource, Writer};
 use zonewise_hints::cluster::usage::sampling::{Sampling, SteadySlice};
 
@@ -242,14 +242,19 @@ impl Input {
 }
 
 /// The problem of a field that would change the figures unnoticed, with the path of a malformed one.
+/// Whether the slice has ready endpoints that get no traffic, because it names no port.
+pub fn lacks_ports(slice: &SliceRecord) -> bool {
+    let has_ready = slice.endpoints.iter().any(EndpointRecord::is_ready);
+    has_ready && slice.ports.is_empty() && slice.malformed_field.is_none()
+}
+
 /// A decision names the malformed field of a Service or a Namespace.
 fn faulty_field(object: &LeanObject) -> Option<(Problem, &'static str)> {
     let malformed = match object {
         LeanObject::Node(node) => node.malformed_field(),
         LeanObject::Slice(slice, _) => {
             let slice = &slice.record;
-            let has_ready = slice.endpoints.iter().any(EndpointRecord::is_ready);
-            if has_ready && slice.ports.is_empty() && slice.malformed_field.is_none() {
+            if lacks_ports(slice) {
                 return Some((Problem::NoPorts, ""));
             }
             slice.malformed_field

@@ -54,7 +54,7 @@ pub use self::decode::{STANDARD_INPUT, check_density, label, open, to_utf8};
 use self::entry::FromObject;
 pub use self::error::{FileError, INNER_MARK};
 pub use self::folder::{expand, reachable};
-pub use self::input::{DataPlaneEvidence, Input};
+pub use self::input::{DataPlaneEvidence, Input, lacks_ports};
 pub use self::json::json_problem;
 use self::names::DEFAULT_NAMESPACE;
 pub use self::packed::PackedObjects;

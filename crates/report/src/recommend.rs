@@ -45,13 +45,16 @@ use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 use zonewise_hints::cluster::metadata::annotations::FOLLOWS_HINTS;
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::store::Cluster;
-use zonewise_hints::decide::Verdict;
+use zonewise_hints::decide::pipeline::safe_start::would_start;
+use zonewise_hints::decide::{Snapshot, Verdict};
 use zonewise_hints::picks::Sizes;
 use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::words::Keyword;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
+use self::choice::choose;
+use self::effect::Effect;
 pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
 use self::plan::Plan;
 pub use self::plan::{WhyNoAnnotation, WithoutAnnotation};
@@ -69,6 +72,7 @@ use super::input::filter::Filter;
 use super::input::recommended::{Action, Recommended, RecommendedActions};
 use super::input::survey::Survey;
 use super::lists::bypassed::bypass_caveat;
+use super::lists::weights::sizes;
 use super::preview::PeakLoad;
 
 /// A caveat names a Service that the totals leave out if its pods use this part of all CPU.
@@ -177,6 +181,20 @@ impl ServiceAction {
         format!("{}/{}", self.namespace, self.name)
     }
 
+    fn for_reports(self) -> (String, Recommended) {
+        let key = self.key();
+        let recommended = Recommended {
+            action: self.action,
+            is_incidental: self.is_incidental,
+            forecast: self.forecast,
+            reason: self.reason,
+            message: self.message,
+            in_zone_share: self.in_zone.map(|it| it.end),
+            is_warning: self.why_no_action == Some(WhyNoAction::UnsafeSettings),
+        };
+        (key, recommended)
+    }
+
     /// The part of all traffic that would no longer cross zones in the end.
     pub fn gain(&self) -> f64 {
         let gain = self.in_zone.map_or(0.0, |it| it.end - it.now);
@@ -239,20 +257,24 @@ impl Recommendation {
 
     /// The actions for other reports.
     pub fn for_reports(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
-        let mut all = RecommendedActions::new();
         let survey = &with_known_data_plane(survey);
-        for service in Plan::new(survey, filter).into_actions(survey) {
-            let key = service.key();
-            let recommended = Recommended {
-                action: service.action,
-                is_incidental: service.is_incidental,
-                forecast: service.forecast,
-                reason: service.reason,
-                message: service.message,
-                in_zone_share: service.in_zone.map(|it| it.end),
-                is_warning: service.why_no_action == Some(WhyNoAction::UnsafeSettings),
-            };
-            all.insert(key, recommended);
+        let actions = Plan::new(survey, filter).into_actions(survey).into_iter();
+        actions.map(ServiceAction::for_reports).collect()
+    }
+
+    /// The same for only those Services whose safe start is still to come. It needs no plan.
+    pub fn forecasts(survey: &Survey<'_>, filter: &Filter) -> RecommendedActions {
+        let survey = &with_known_data_plane(survey);
+        let mut all = RecommendedActions::new();
+        for name in filter.services(survey.cluster) {
+            let snapshot = Snapshot::take(survey.cluster, Some(&name));
+            if would_start(&snapshot, &name, survey.settings)
+                && let Some(choice) = choose(survey, survey.cluster, &name, Effect::None)
+                && choice.verdict.action == Action::None
+            {
+                let sizes = sizes([&choice.row].into_iter());
+                all.extend([choice.finish(survey, &sizes, false).for_reports()]);
+            }
         }
         all
     }

@@ -263,6 +263,9 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
         preview = Some(ExplainArgs::preview(&mut view, &filter));
     }
     view.surveyor.measure(&Filter::default());
+    if shows_rows && !shows_actions && !prints_slices {
+        view.ask_forecasts(&filter);
+    }
     let source = view.source();
     let survey = view.surveyor.survey(Some(&source));
     let selected = filter.services(survey.cluster).into_iter();

@@ -26,6 +26,7 @@ use crate::cli::flags::bytes::BytesArgs;
 use crate::cli::flags::connect::ClusterArgs;
 use crate::cli::flags::decisions::RecommendDecisionArgs;
 use crate::cli::flags::files::FileArgs;
+use crate::cli::flags::given::is_given;
 use crate::cli::flags::price::PriceArgs;
 use crate::cli::flags::prometheus::PrometheusArgs;
 use crate::cli::flags::repeat::Invocation;
@@ -216,6 +217,12 @@ fn check_no_actions(answer: &Answer) -> Result<(), Failure> {
     if answer.input.as_ref().is_some_and(|it| !it.complete) {
         return Err(Failure::usage(
             "--fail-on could miss an action, because the input is incomplete; see the warnings above",
+        ));
+    }
+    if answer.view.lacks_settings && !is_given("safety_net") {
+        return Err(Failure::usage(
+            "--fail-on could miss an action, because the installation's settings are unknown; pass \
+             --safety-net or --safety-net=false",
         ));
     }
     let lacks_data = |it: &ServiceAction| it.why_no_action == Some(WhyNoAction::NoData);

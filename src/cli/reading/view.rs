@@ -360,6 +360,15 @@ impl View {
         self.surveyor.recommended = Some(actions);
     }
 
+    /// Keeps a report without actions from promising more than `recommend` would.
+    pub(in crate::cli) fn ask_forecasts(&mut self, filter: &Filter) {
+        let forecasts = {
+            let source = self.source();
+            Recommendation::forecasts(&self.surveyor.survey(Some(&source)), filter)
+        };
+        self.surveyor.recommended = Some(forecasts);
+    }
+
     /// The status is `None` without a source. If the kubelets give no bytes, the `invocation` loses
     /// their flag, so that no printed command repeats it.
     pub(in crate::cli) async fn read_bytes(

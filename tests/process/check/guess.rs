@@ -438,7 +438,9 @@ async fn a_field_that_cilium_does_not_see_keeps_nothing_in_zone() {
 
 #[tokio::test]
 async fn ignored_hints_overload_no_pod_and_moved_pods_gain_nothing() {
-    let (record, _) = Case::read("overload-of-ignored-hints").explain(&[]).await;
+    let (record, _) = Case::read("overload-of-ignored-hints")
+        .explain(&["--safety-net=false"])
+        .await;
     assert_eq!(record["problem"], false);
     assert_eq!(record["after"]["worstOverload"], 0.0);
     assert_eq!(record["placement"], Value::Null);
@@ -477,7 +479,8 @@ fn a_replica_and_explain_agree_on_each_data_plane() {
         let [full, rows] =
             ["full", "rows"].map(|it| get(&format!("services?sort=name&detail={it}&{query}")));
 
-        let explained = case.explain_files(&["-ojson"]);
+        let explained =
+            case.explain_files(&["-ojson", "--safety-net=false", "--weights-from=capacity"]);
         let mut explained: Value = serde_json::from_str(stdout(&explained)).unwrap();
         for (index, expected) in expected.iter().enumerate() {
             let record = &mut explained["services"][index];

@@ -10,9 +10,9 @@ use crate::builders::{Build as _, service};
 async fn the_check_counts_the_states_and_names_an_unprotected_service() {
     let web = service("web").distribution("PreferSameZone");
     let check = |web: &Value, flags| finding_with(shop(web.clone(), OWN), "safety-net", flags);
-    assert_eq!(check(&web, &[]).await, Value::Null);
+    assert_eq!(check(&web, &["--safety-net=false"]).await, Value::Null);
 
-    let absent = check(&web, &["--safety-net"]).await;
+    let absent = check(&web, &[]).await;
     assert_eq!(absent["status"], "warning", "{absent}");
     assert!(absent["message"].to_string().contains("no installation"));
 

@@ -1,6 +1,6 @@
 //! Text from the cluster can't steer the terminal, whatever the command and its output are.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use zonewise_test_support::workloads::{TOPOLOGY_MODE, Workload, dump, nodes};
 
 use crate::binary::{stderr, stdout};
@@ -41,14 +41,12 @@ fn no_output_has_a_control_or_bidirectional_character() {
 }
 
 #[test]
-fn json_and_yaml_keep_the_value() {
-    let folder = folder();
-    for output in ["json", "yaml"] {
-        let printed = folder.run(&format!("explain -f a -o {output}"));
-        let report: Value = serde_saphyr::from_str(stdout(&printed)).unwrap();
-        let mut services = report["services"].as_array().unwrap().iter();
-        let other = services.find(|it| it["name"] == "other").unwrap();
-        let message = other["message"].as_str().unwrap();
-        assert!(message.contains('\u{202e}'), "{output}: {message}");
-    }
+fn a_document_keeps_the_value() {
+    let mut web = Workload::new("shop/web", [2, 2, 2], 200);
+    web.annotations = json!({"note": text()});
+    let folder = Folder::with("a", dump(&nodes([4; 3]), &[web]));
+    let printed = folder.run("explain -f a -o slices");
+    assert!(!stdout(&printed).contains(STEERING));
+    let slices: Vec<Value> = serde_saphyr::from_multiple(stdout(&printed)).unwrap();
+    assert_eq!(slices[0]["metadata"]["annotations"]["note"], text());
 }

@@ -63,7 +63,7 @@ fn a_limit_shortens_the_list_but_not_the_totals_or_the_check() {
 
 #[test]
 fn the_list_has_one_line_per_service_and_arrows_only_for_changes() {
-    let output = explain(&with_feed(&ZONES), "");
+    let output = explain(&with_feed(&ZONES), "--safety-net=false");
     let lines: Vec<_> = assert_success(&output).lines().map(unwrapped).collect();
     for line in [
         "NAMESPACE/NAME OPT-IN DECISION IN ZONE BUSIEST WHY",
@@ -107,18 +107,21 @@ fn flags_select_and_order_services() {
     let input = with_feed(&ZONES);
     for (arguments, expected) in [
         (
-            "--problems",
+            "--problems --safety-net=false",
             "cart checkout console partners orders api search web web feed legacy",
         ),
         (
-            "--problems --mode Observe",
+            "--problems --mode Observe --safety-net=false",
             "cart checkout console partners orders feed",
         ),
         ("-l team=news", "feed"),
         ("-l team!=news shop/feed svc/api", "api"),
         ("--sort name cart api", "api cart"),
         ("--sort in-zone agent cart search", "cart search agent"),
-        ("--sort busiest api cart feed", "feed api cart"),
+        (
+            "--sort busiest api cart feed --safety-net=false",
+            "feed api cart",
+        ),
         ("--sort endpoints api cart search", "search api cart"),
     ] {
         assert_eq!(listed(&input, arguments), expected, "{arguments}");

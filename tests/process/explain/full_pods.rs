@@ -61,7 +61,11 @@ fn pods_that_fail_their_probes_are_a_problem_even_if_all_do() {
 #[test]
 fn a_load_is_uneven_only_if_the_pods_are_known_to_have_headroom() {
     for (capacity, is_uneven) in [(Some("1"), true), (Some("105m"), false), (None, false)] {
-        let objects = annotated(annotated(objects(UNEVEN), SWITCH, None), CAPACITY, capacity);
+        let objects = annotated(
+            annotated(objects(UNEVEN), SWITCH, Some("false")),
+            CAPACITY,
+            capacity,
+        );
         let (status, list) = run(&objects, "explain --fail-on overload");
         assert_eq!(status, 1);
         assert_eq!(list.contains("uneven"), is_uneven, "{list}");
@@ -78,7 +82,7 @@ fn a_load_is_uneven_only_if_the_pods_are_known_to_have_headroom() {
 
 #[test]
 fn an_uneven_load_beyond_the_limit_is_no_overload() {
-    let objects = annotated(objects(UNEVEN), SWITCH, None);
+    let objects = annotated(objects(UNEVEN), SWITCH, Some("false"));
     let mut objects = annotated(objects, CAPACITY, Some("1"));
     let mut first = objects[0].clone();
     first["metadata"]["name"] = json!("api");
@@ -93,7 +97,7 @@ fn an_uneven_load_beyond_the_limit_is_no_overload() {
 #[test]
 fn the_gate_calls_a_load_what_the_totals_call_it() {
     for (capacity, cause) in [("1", "shop/web: uneven"), ("105m", "shop/web: overload")] {
-        let objects = annotated(objects(UNEVEN), SWITCH, None);
+        let objects = annotated(objects(UNEVEN), SWITCH, Some("false"));
         let folder = Folder::with(
             "a",
             documents(&annotated(objects, CAPACITY, Some(capacity))),
@@ -113,7 +117,7 @@ fn a_cordoned_zone_is_to_be_isolated_only_if_that_keeps_other_zones_away() {
         (lending(), "", true),
         (lending(), " --mode Observe", false),
         (with_c_isolated(lending()), "", false),
-        (annotated(lending(), SWITCH, None), "", false),
+        (annotated(lending(), SWITCH, Some("false")), "", false),
         (with_need(objects(LENT)), "", false),
         (objects(C_IS_FULL), "", false),
     ] {

@@ -11,6 +11,7 @@ use crate::dumps::Folder;
 
 const OVERLAP: &str = "zonewise.dev/Overlap";
 const ACTIVE: &str = "--mode Active";
+const WITHOUT_NET: &str = "--safety-net=false";
 const OBSERVE: &str = "--mode Observe";
 
 /// `shop/web`, with `PreferSameZone` and these millicores for the two pods of each zone.
@@ -152,7 +153,7 @@ fn the_command_against_an_overload_by_hints_evens_the_traffic() {
         (auto(), ACTIVE, "annotate"),
         (over_the_field(), ACTIVE, "annotate"),
         (under_the_net(), ACTIVE, "annotate"),
-        (with_full_pod(), ACTIVE, "patch"),
+        (with_full_pod(), WITHOUT_NET, "patch"),
         (with_full_pod(), OBSERVE, "patch"),
         (under_the_net(), OBSERVE, "patch"),
         (over_the_field(), OBSERVE, "patch"),
@@ -274,8 +275,9 @@ fn changed(web: &Workload, mut change: impl FnMut(&mut Value) -> bool) -> Folder
 
 #[track_caller]
 fn assert_not_measured(folder: &Folder, part: &str) {
-    assert_verdict(folder, ACTIVE, "NotMeasured");
-    let message = record(folder, ACTIVE)["verdict"]["message"].to_string();
+    assert_ne!(record(folder, ACTIVE)["verdict"]["state"], "Healthy");
+    assert_verdict(folder, WITHOUT_NET, "NotMeasured");
+    let message = record(folder, WITHOUT_NET)["verdict"]["message"].to_string();
     assert!(message.contains(part), "{message}");
 }
 

@@ -144,7 +144,8 @@ fn a_service_without_an_action_has_its_reason() {
             "not enough data",
         ),
     ] {
-        let advice = advice_for(workload.clone());
+        let folder = cluster(&[], std::slice::from_ref(&workload));
+        let advice = recommend(&folder, WITHOUT_NET)["services"][0].take();
         assert_eq!(outcome(&advice), reason, "{}: {advice}", workload.service);
     }
 }
@@ -156,7 +157,7 @@ fn without_samples_or_limits_only_the_net_is_recommended() {
         let mut objects = nodes(EQUAL_ZONES);
         objects.extend(workloads.iter().flat_map(Workload::objects));
         objects.retain(|it| it["kind"] != kind);
-        let report = recommend(&Folder::with("a", dump(&objects, &[])), "");
+        let report = recommend(&Folder::with("a", dump(&objects, &[])), WITHOUT_NET);
         assert_eq!(outcomes(&report), "local=SafetyNet, plain=not enough data");
     }
 }
@@ -288,7 +289,10 @@ fn pods_without_samples_are_an_obstacle_to_the_net_only_once_they_are_not_new() 
         .in_same_zone()
         .annotated(SAFETY_NET, "true");
     let rescued = borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0");
-    for (web, expected) in [(covered, "waits for samples"), (rescued, "it borrows pods")] {
+    for (web, expected) in [
+        (covered, "no problem is known"),
+        (rescued, "it borrows pods"),
+    ] {
         for seconds in [0, 140] {
             let (outcome, state) = after_new_pods(web.clone(), seconds);
             assert_eq!(outcome, expected);
@@ -323,19 +327,18 @@ fn a_service_with_full_pods_is_too_busy_unless_others_have_headroom() {
 }
 
 #[test]
-fn a_full_pod_needs_more_pods_only_if_the_others_are_loaded_too() {
+fn a_full_pod_needs_more_pods_only_if_the_others_are_full_too() {
     let kinds: [fn(Workload) -> Workload; 2] = [
         |web| web.in_same_zone().annotated(SAFETY_NET, "true"),
         with_overlap,
     ];
     for kind in kinds {
-        for (others, needs_pods) in [(300, false), (700, true)] {
+        for (others, verdict) in [(300, "Hints overload a pod"), (970, "All pods are short")] {
             let mut web = Workload::new("shop/web", [1; 3], others);
             web.pods[0].1 = 990;
             let advice = advice_for(kind(web));
             let message = advice["message"].as_str().unwrap();
-            assert_eq!(message.contains("add pods"), needs_pods, "{advice}");
-            assert_eq!(message.contains("connections"), !needs_pods, "{advice}");
+            assert!(message.starts_with(verdict), "{advice}");
         }
     }
 }

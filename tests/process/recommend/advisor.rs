@@ -64,6 +64,8 @@ fn allowed(record: &Value) -> Vec<String> {
     let paths = [
         "/recommended/message",
         "/verdict/command",
+        "/loadVerdict/command",
+        "/safetyNet/command",
         "/spread/safe/command",
     ];
     let texts = paths
@@ -236,8 +238,13 @@ fn the_commands_agree_on_random_clusters() {
     for seed in cases(10) {
         println!("seed {seed}");
         let folder = random_cluster(&mut Dice(seed.into()), &[]);
+        let flag = if seed % 2 == 0 {
+            " --safety-net=false"
+        } else {
+            ""
+        };
         actions.extend(compare(|line| {
-            stdout(&folder.run(&format!("{line} -f a"))).to_owned()
+            stdout(&folder.run(&format!("{line} -f a{flag}"))).to_owned()
         }));
     }
     assert!(actions.len() >= 3, "{actions:?}");
@@ -293,7 +300,7 @@ async fn the_commands_agree_in_a_cluster_and_a_long_list_only_names_recommend() 
         let check = move || {
             if count == 2 {
                 assert_eq!(
-                    compare(&run).into_iter().collect::<Vec<_>>(),
+                    Vec::from_iter(compare(|line| run(&format!("{line} {WITHOUT_NET}")))),
                     ["Overlap", "SafetyNet"]
                 );
                 let list = run("explain -A --mode=Observe");
@@ -341,8 +348,9 @@ fn explain_repeats_the_warning_about_unsafe_first_hints() {
 fn flags_that_recommend_lacks_never_change_its_action() {
     let folder = cluster(&[], &[quiet("shop/web")]);
     for (flag, printed) in [
-        ("--mode=Observe", "recommend: Overlap"),
-        ("--overload-threshold=0.5", "recommend: Overlap"),
+        ("--region-label=", "recommend: Overlap"),
+        ("--mode=Observe", "not opted in"),
+        ("--overload-threshold=0.5", "not opted in"),
         ("--capacity=nodes", "not opted in"),
     ] {
         let list = folder.run(&format!("explain -A -f a {flag}"));

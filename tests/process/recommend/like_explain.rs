@@ -13,7 +13,10 @@ fn inheriting(millicores: u32, others: &[Value]) -> Folder {
 fn both_assume_the_defaults_of_the_chart() {
     // Only weights that follow the load can do without this node's zone.
     let folder = inheriting(100, &[crate::builders::zoneless_node("spare", 1)]);
-    assert_eq!(folder.report("-A -f a")["services"][0]["category"], "Hinted");
+    assert_eq!(
+        folder.report("-A -f a")["services"][0]["category"],
+        "Hinted"
+    );
     assert_eq!(recommend(&folder, "")["services"][0]["action"], "None");
 
     let folder = cluster(&[], &[quiet("shop/web").in_same_zone()]);
@@ -32,8 +35,11 @@ fn explain_promises_what_recommend_forecasts() {
         let folder = inheriting(millicores, &[]);
         let [_, _, end] = steps(&recommend(&folder, "")["services"][0]["inZone"]);
         assert_eq!(end, expected);
-        let after = folder.report("-A -f a")["services"][0]["after"]["inZoneShare"].take();
-        assert_eq!(format!("{:.0}", 100.0 * after.as_f64().unwrap()), expected);
+        for flags in ["-A", "-A --mode Active"] {
+            let row = folder.report(&format!("{flags} -f a"))["services"][0].take();
+            let after = row["after"]["inZoneShare"].as_f64().unwrap();
+            assert_eq!(format!("{:.0}", 100.0 * after), expected, "{flags}");
+        }
     }
 }
 

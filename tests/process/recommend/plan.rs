@@ -58,7 +58,7 @@ fn the_annotation_keeps_the_share_of_prefer_same_zone() {
         Workload::new("shop/login", [4, 1, 1], 100).in_same_zone(),
         quiet("shop/banner"),
     ];
-    let report = recommend(&cluster(&[], &workloads), "");
+    let report = recommend(&cluster(&[], &workloads), WITHOUT_NET);
     assert_eq!(outcomes(&report), "banner=Overlap, login=SafetyNet");
     assert!(own_settings(&report).is_empty());
     assert_eq!(report["namespaceOptIn"]["hinted"], json!(["shop/banner"]));
@@ -107,7 +107,7 @@ fn the_printed_script_has_only_what_the_annotation_does_not_change() {
 #[test]
 fn a_service_that_the_annotation_puts_under_the_net_has_that_action() {
     let even = quiet("shop/even").in_same_zone().annotated(SPREAD, "100%");
-    let report = recommend(&cluster(&[], &[loaded("shop/web"), even]), "");
+    let report = recommend(&cluster(&[], &[loaded("shop/web"), even]), WITHOUT_NET);
     assert_eq!(outcomes(&report), "web=Overlap, even=SafetyNet");
 }
 

@@ -75,7 +75,7 @@ fn no_net_is_promised_if_each_region_has_one_zone() {
         assert!(service["message"].to_string().contains("regionLabel"));
     }
     assert_eq!(
-        outcomes(&recommend(&folder, "--region-label=")),
+        outcomes(&recommend(&folder, "--region-label= --safety-net=false")),
         "api=fine as it is, web=SafetyNet"
     );
 }
@@ -86,7 +86,7 @@ fn the_net_comes_with_a_caveat_if_only_one_zone_is_alone_in_its_region() {
     let sites = sites.map(|(node, region)| node.labelled("topology.kubernetes.io/region", region));
     let workloads = [loaded("shop/web").in_same_zone()];
     let folder = Folder::with("a", dump(&sites.collect::<Vec<_>>(), &workloads));
-    let report = recommend(&folder, "");
+    let report = recommend(&folder, WITHOUT_NET);
     assert_eq!(outcomes(&report), "web=SafetyNet");
     assert!(report["services"].to_string().contains("can't borrow"));
 }

@@ -112,7 +112,7 @@ fn a_remedied_or_unknown_data_plane_stops_no_action() {
         calico("latest"),
         Vec::new(),
     ] {
-        let report = recommend(&cluster(&data_plane, &one_for_each_action()), "");
+        let report = recommend(&cluster(&data_plane, &one_for_each_action()), WITHOUT_NET);
         for service in report["services"].as_array().unwrap() {
             assert_ne!(service["action"], "None", "{data_plane:?}");
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use zonewise_files::{Problem, has_empty_zone, typed_slice};
 use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::wire::{Endpoint, EndpointSlice};
-use zonewise_hints::cluster::records::slice::{EndpointRecord, SliceRecord};
+use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity};
 use zonewise_hints::decide::Verdict;
 use zonewise_hints::decide::input::siblings::is_ignored;
@@ -123,8 +123,7 @@ pub(crate) fn dead_pods(run: &DryRun<'_>, figures: &ServiceFigures) -> Vec<Strin
 pub(crate) fn without_ports(run: &DryRun<'_>) -> Option<String> {
     let mut names = Vec::new();
     for slice in &run.before {
-        let has_ready = slice.endpoints.iter().any(EndpointRecord::is_ready);
-        if has_ready && slice.ports.is_empty() && slice.malformed_field.is_none() {
+        if zonewise_files::lacks_ports(slice) {
             names.push(format!("EndpointSlice {}", slice.name));
         }
     }

@@ -120,9 +120,9 @@ impl Diagnosis {
         let is_by_hints = hints_favour_pods(run, now) && !is_only_an_outlier;
         if !is_by_hints && has_had_uneven_hints(run) {
             let message = format!(
-                "A pod is overloaded.{load} Its hints are even now, but connections that were \
-                 opened under earlier ones stay on their pods. If it lasts, restart that pod or \
-                 its clients."
+                "A pod is overloaded.{load} The earlier hints are gone, but connections that were \
+                 opened under them stay on their pods. If it lasts, restart that pod or its \
+                 clients."
             );
             return Self::new(Condition::Problem, message);
         }
@@ -233,7 +233,7 @@ fn doubt(pods: Utilization) -> Option<&'static str> {
     } else if pods.is_at_one_core {
         Some(
             "No problem is known, but the busiest pod uses about one core. If it has one thread, \
-             it is full.",
+             it is full. If it has more, set cpu.zonewise.dev/threads=several.",
         )
     } else {
         None

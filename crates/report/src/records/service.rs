@@ -110,6 +110,9 @@ const NO_PORT: &str = "Endpoints are ready, but their EndpointSlices have no por
 const UNPLANNED: &str = "zonewise does not plan these hints, so they have no ceiling. The zones' loads hold only if each zone \
                          sends traffic in proportion to its capacity.";
 
+const BEYOND_FORECAST: &str = "The hints and zones above are those after the last step of a safe start. The planned share in \
+                               zone counts only the steps that the present load allows.";
+
 impl ServiceReport {
     /// Where the zones' shares come from, as sentences.
     pub fn weights_sentences(&self) -> Vec<String> {
@@ -219,6 +222,10 @@ impl ServiceAnalysis<'_> {
         let mut notes = advice.notes();
         notes.extend(notes::dead_pods(run, after));
         notes.extend(notes::without_ports(run));
+        let recommended = self.row.recommended.as_ref();
+        if recommended.is_some_and(|it| it.forecast.is_some()) {
+            notes.push(BEYOND_FORECAST.to_owned());
+        }
         // Beside a share of the pods' CPU capacity, a load above the average would read as a full pod.
         let net = self.row.safety_net.as_ref();
         let shows_capacity = net.is_some_and(|it| it.fullest.is_some());

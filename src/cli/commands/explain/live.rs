@@ -89,6 +89,11 @@ async fn prepare_gate(
     if args.fail_on.is_empty() {
         return Ok(());
     }
+    if let Some(problem) = replica.staleness() {
+        return Err(Failure::usage(format!(
+            "--fail-on can't be checked: {problem}"
+        )));
+    }
     let selection = Filter {
         problems: false,
         ..filter.clone()

@@ -58,12 +58,12 @@ impl Subject<'_> {
         analysis.diagnosis(run)
     }
 
-    /// The sentences of the `diagnosis`, and then what the row says about the hints.
+    /// The sentences of the `diagnosis`, and then its command, or what the row says about the hints.
     fn with_details(&self, diagnosis: &Diagnosis) -> String {
-        let mut sentences = vec![diagnosis.message.clone()];
-        if diagnosis.command.is_some() {
-            sentences.push(format!("see zonewise explain {}.", self.name));
+        if let Some(command) = &diagnosis.command {
+            return format!("{} {command}", diagnosis.message);
         }
+        let mut sentences = vec![diagnosis.message.clone()];
         if self.row.category == Category::Hinted && !self.row.changes {
             let keep = match self.row.uncounted_in_zone {
                 Some(_) => "are planned to keep",

@@ -5,7 +5,7 @@ use zonewise_hints::cluster::store::Bypass;
 use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::{Cover, NetSwitch};
 use zonewise_hints::words::share;
-use zonewise_load::float;
+use zonewise_load::{Health, float};
 
 use super::Subject;
 use crate::input::recommended::Action;
@@ -65,13 +65,21 @@ impl Subject<'_> {
                 share(Some(self.in_one_pod(&load)))
             );
         }
-        let adds_net = NetSwitch::of(self.snapshot) != NetSwitch::On;
-        let change = ServiceChange::same_zone(Some(field), adds_net);
+        let change = ServiceChange::same_zone(Some(field), !self.is_net_certain());
         Some(ActionVerdict {
             load: Some(load),
             first_step: Some(candidate.gain.in_zone_after),
             ..ActionVerdict::act(Action::PreferSameZone, change, "it has headroom", message)
         })
+    }
+
+    /// Whether an annotation or a running installation turns the net on. A lasting change must not
+    /// rest on the chart's defaults.
+    fn is_net_certain(&self) -> bool {
+        let annotations = [self.snapshot.annotations(), self.snapshot.inherited()];
+        let is_annotated = annotations.iter().any(|it| it.safety_net.is_some());
+        let health = self.survey.observer.facts(self.name).installation.health;
+        NetSwitch::of(self.snapshot) == NetSwitch::On && (is_annotated || health == Health::Running)
     }
 
     /// How full the smallest pod would be with all of the traffic.
