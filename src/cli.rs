@@ -36,13 +36,12 @@ mod support;
 use std::process::ExitCode;
 
 use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser};
-use zonewise_hints::words;
 
 use self::commands::Command;
 use self::flags::decisions::with_chart_default;
 use self::flags::variables::with_variable;
 use self::flags::{decisions, given};
-use self::support::{Failure, plugin};
+use self::support::{Failure, plugin, printable_lines};
 
 /// Keeps Kubernetes traffic in its zone, and lets a busy zone borrow pods.
 ///
@@ -115,14 +114,11 @@ pub fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     };
 
-    // `printable` escapes line breaks too, so it gets one line at a time.
-    let message = failure.to_string();
-    let lines: Vec<String> = message.split('\n').map(words::printable).collect();
     anstream::eprintln!(
         "{}error:{} {}",
         render::RED.render(),
         render::RED.render_reset(),
-        lines.join("\n")
+        printable_lines(&failure.to_string())
     );
     match failure {
         Failure::Usage(_) => ExitCode::from(2),

@@ -95,3 +95,9 @@ impl Signals {
         }
     }
 }
+
+/// Escapes what could steer a terminal, and keeps the line breaks.
+pub(in crate::cli) fn printable_lines(text: &str) -> String {
+    let lines = text.split('\n').map(zonewise_hints::words::printable);
+    lines.collect::<Vec<_>>().join("\n")
+}

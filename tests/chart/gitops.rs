@@ -73,7 +73,8 @@ fn cluster(workload: &Workload) -> Folder {
 
 /// Runs commands of the manual in a shell whose `zonewise` reads the dump.
 fn paste(folder: &Folder, commands: &str) -> Output {
-    let script = format!("zonewise() {{ \"$0\" \"$@\" -f dump.json; }}\n{commands}");
+    let script =
+        format!("zonewise() {{ \"$0\" \"$@\" -f dump.json --safety-net=false; }}\n{commands}");
     let mut shell = unconfigured(Command::new("sh"));
     shell.args(["-c", &script]).arg(binary());
     shell.current_dir(&folder.0).output().unwrap()
@@ -107,7 +108,8 @@ fn kustomize(folder: &Folder, kustomization: &Value, flags: &[&str]) -> Value {
 }
 
 fn advice(workload: &Workload) -> Value {
-    let output = cluster(workload).run("recommend shop/web -f dump.json -o json");
+    let output =
+        cluster(workload).run("recommend shop/web -f dump.json -o json --safety-net=false");
     let mut report: Value = serde_json::from_str(&output_of(&output).unwrap()).unwrap();
     report["services"][0].take()
 }

@@ -22,6 +22,7 @@ use crate::cli::flags::selection::{SelectionArgs, is_name};
 use crate::cli::flags::values;
 use crate::cli::reading::installed::Discovery;
 use crate::cli::render::interaction;
+use crate::cli::support::printable_lines;
 use crate::cli::support::{Failure, Signals, warn};
 use crate::replicas::installed::ScopesError;
 use crate::strip::candidate::Candidate;
@@ -354,7 +355,7 @@ fn connection_suffix() -> String {
 }
 
 fn print(text: &str) -> Result<(), Failure> {
-    let text = words::printable(text);
+    let text = printable_lines(text);
     writeln!(std::io::stdout(), "{text}").or_else(crate::cli::support::ignore_closed_pipe)
 }
 

@@ -347,3 +347,12 @@ fn even_hints_do_not_clear_the_earlier_ones() {
     assert!(message.contains("earlier"), "{message}");
     assert_verdict(&even("spread=100,cause=start"), ACTIVE, "HotPod");
 }
+
+#[test]
+fn all_is_not_well_if_half_of_the_pods_lack_samples() {
+    let folder = changed(&in_same_zone([300; 3]), |it| {
+        let name = it["metadata"]["name"].as_str().unwrap();
+        it["kind"] != "PodMetrics" || !["web-p0", "web-p2", "web-p4"].contains(&name)
+    });
+    assert_not_measured(&folder, "lack a current sample");
+}

@@ -290,7 +290,7 @@ fn pods_without_samples_are_an_obstacle_to_the_net_only_once_they_are_not_new() 
         .annotated(SAFETY_NET, "true");
     let rescued = borrowing("zone-a=50.0,zone-b=25.0,zone-c=25.0");
     for (web, expected) in [
-        (covered, "no problem is known"),
+        (covered, "its headroom is unknown"),
         (rescued, "it borrows pods"),
     ] {
         for seconds in [0, 140] {

@@ -62,3 +62,13 @@ fn a_service_without_an_action_shows_its_verdict() {
         assert!(message.starts_with(verdict["message"].as_str().unwrap()));
     }
 }
+
+#[test]
+fn the_gate_needs_the_load_of_a_service_of_unknown_protocol() {
+    let mut objects = nodes(EQUAL_ZONES);
+    objects.extend(quiet("shop/web").without_probe().objects());
+    objects.retain(|it| it["kind"] != "PodMetrics");
+    objects.extend(quiet("shop/cart").in_same_zone().objects());
+    let folder = Folder::with("a", dump(&objects, &[]));
+    assert_eq!(folder.status("recommend --fail-on actions -f a"), 2);
+}

@@ -219,9 +219,18 @@ fn unknown_load(run: &DryRun<'_>, row: &ServiceRow, load: &str) -> Option<&'stat
         Some("No problem is known, but most nodes are NotReady, so pods may be dead.")
     } else if load.is_empty() {
         Some("No problem is known, but the pods' load is not measured.")
+    } else if let Some(doubt) = run.cpu.pods.map_or(Some(UNREAD_LIMITS), doubt) {
+        Some(doubt)
+    } else if lacks_samples(row) {
+        Some("No problem is known, but many pods lack a current sample.")
     } else {
-        run.cpu.pods.map_or(Some(UNREAD_LIMITS), doubt)
+        None
     }
+}
+
+fn lacks_samples(row: &ServiceRow) -> bool {
+    let silence = row.measured.as_ref().and_then(|it| it.reason.as_deref());
+    silence.is_some_and(|it| it == "MissingSamples" || it == Silence::StaleSamples.as_str())
 }
 
 /// Why `pods` that seem to have headroom may lack it.

@@ -3,6 +3,8 @@
 use std::io::{self, Write};
 
 use zonewise_client::docs::doc_link;
+use zonewise_hints::decide::Snapshot;
+use zonewise_hints::decide::policy::Cover;
 use zonewise_hints::words;
 use zonewise_load::Health;
 use zonewise_report::WhyNoAction;
@@ -131,11 +133,21 @@ impl Answer {
         sentences.join(" ")
     }
 
+    /// Whether the report counts on the safety net for some Service.
+    fn relies_on_net(&self) -> bool {
+        let surveyor = &self.view.surveyor;
+        self.recommendation.services.iter().any(|service| {
+            let name = service.key();
+            let snapshot = Snapshot::take(&surveyor.cluster, Some(&name));
+            Cover::of(&snapshot, &name, &surveyor.settings).is_some()
+        })
+    }
+
     /// Prints nothing if zonewise is installed, or if no Service needs it.
     fn install(&self, out: &mut impl Write) -> io::Result<()> {
         use WhyNoAction::{Unprotected, UnsafeSettings, Waits};
         let is_awaited = [Waits, Unprotected, UnsafeSettings].map(|it| self.count(it)) != [0; 3];
-        if !self.recommendation.has_changes() && !is_awaited {
+        if !self.recommendation.has_changes() && !is_awaited && !self.relies_on_net() {
             return Ok(());
         }
         let mut services = self.recommendation.services.iter();

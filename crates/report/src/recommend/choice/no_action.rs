@@ -3,7 +3,7 @@
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::words::share;
 
-use super::{Subject, UNPROTECTED, fine};
+use super::{FEW_PODS, Subject, UNPROTECTED, fine};
 use crate::advice::findings::INVALID_ANNOTATION;
 use crate::recommend::verdict::{ActionVerdict, MORE_CPU, WhyNoAction};
 use crate::records::category::Category;
@@ -42,11 +42,12 @@ impl Subject<'_> {
                 ActionVerdict::held_back(WhyNoAction::Done, "it borrows pods", message)
             }
             _ if self.row.changes => waits(message),
+            _ if self.row.ready_endpoints == 0 => ActionVerdict::none(FEW_PODS, message),
             _ if net.is_none() && self.row.category != Category::Hinted => {
                 ActionVerdict::none("no hints are safe", message)
             }
             Condition::NotMeasured => {
-                ActionVerdict::held_back(WhyNoAction::Done, "no problem is known", message)
+                ActionVerdict::held_back(WhyNoAction::Done, "its headroom is unknown", message)
             }
             Condition::Healthy => fine(message),
         }

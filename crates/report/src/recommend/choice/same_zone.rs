@@ -12,7 +12,7 @@ use crate::input::recommended::Action;
 use crate::preview::assumption::with_field;
 use crate::preview::{Candidate, NetPreview, PeakLoad};
 use crate::recommend::change::ServiceChange;
-use crate::recommend::verdict::ActionVerdict;
+use crate::recommend::verdict::{ActionVerdict, WhyNoAction};
 
 impl Subject<'_> {
     /// `PreferSameZone` if the Service is a candidate, and else the `other` verdict.
@@ -32,6 +32,17 @@ impl Subject<'_> {
             && let Ok(load) = self.measure()
         {
             return other.noting_guess(&load);
+        }
+        // Its load decides whether it is a candidate.
+        if other.action == Action::None
+            && self.objections.contains(&Objection::UnknownProtocol)
+            && self.missing_samples().is_some()
+        {
+            let why_no_action = Some(WhyNoAction::NoData);
+            return ActionVerdict {
+                why_no_action,
+                ..other
+            };
         }
         other
     }

@@ -89,8 +89,8 @@ impl Subject<'_> {
         }
     }
 
-    /// Why no sample can narrow a spread, as a lowercase clause.
-    fn missing_samples(&self) -> Option<String> {
+    /// Why the pods lack current samples, as a lowercase clause.
+    pub(super) fn missing_samples(&self) -> Option<String> {
         let why = self.measure().err()?;
         let lacks_samples = matches!(
             why,
