@@ -144,7 +144,7 @@ function storedShares(stored) {
 
 /** @param {{ weights: any, spread?: { starting?: boolean } | null }} service a full record */
 function callers({ weights, spread }) {
-  if (spread?.starting) return card("Source of traffic", "The zones' shares are provisional until the start has ended.");
+  if (spread?.starting) return card("Source of traffic", null, h("p.muted", "The zones' shares are provisional until the start has ended."));
   const item = ({ name, factor, problem, zones, onWindows }) =>
     h("li",
       h("div.between", h("b", name), h("span.hint", `factor ${factor}`)),
@@ -153,5 +153,5 @@ function callers({ weights, spread }) {
   const list = weights.callers.length > 0 && h("ul.items", weights.callers.map(item));
   const source = hasLearned(weights) ? `the measured load, as learned: ${storedShares(weights.stored)}` : WEIGHTS[weights.source];
   const until = weights.learns && weights.source !== "Stored" ? ": these starting weights apply until the measured load shows a lasting overload" : "";
-  return (list || weights.learns || weights.source !== "Capacity") && card("Source of traffic", `The zones' shares follow ${source}${until}.`, list);
+  return (list || weights.learns || weights.source !== "Capacity") && card("Source of traffic", null, h("p.muted", `The zones' shares follow ${source}${until}.`), list);
 }
