@@ -145,6 +145,7 @@ test("a link shows the Namespaces beyond the largest ten", async (t) => {
 
 test("Services that have not opted in have a column, and each figure links to its Services", async (t) => {
   const plain = service("plain", [2, 2, 2]);
+  plain[1].ports[0].name = "http";
   plain[1].metadata.labels["endpointslice.kubernetes.io/managed-by"] = "endpointslice-controller.k8s.io";
   await open(await serve(t, [...cluster(), ...plain, ...inNamespace("blog", plain)]));
   await showsRows(["shop 33% +33% 0%", "blog 0% +67% 0%", "calls 0% 0% +67%", "All 17% +33% +17%"]);

@@ -26,7 +26,7 @@ use crate::support::webhook::Registration;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-const NAMES: [&str; 20] = [
+const NAMES: [&str; 21] = [
     "api-server",
     "webhook-configuration",
     "webhook-rules",
@@ -44,6 +44,7 @@ const NAMES: [&str; 20] = [
     "drift",
     "rewrites",
     "fallback",
+    "safety-net",
     "versions",
     "data-plane",
     "lease",
@@ -108,7 +109,7 @@ pub async fn check_passes_on_a_healthy_installation(env: &TestEnv) {
         table.out
     );
     assert!(
-        table.out.ends_with("20 ok, 0 warnings, 0 failures\n"),
+        table.out.ends_with("21 ok, 0 warnings, 0 failures\n"),
         "{}",
         table.out
     );

@@ -211,7 +211,7 @@ pub async fn the_script_and_its_undo_work() {
         loaded("advised/local").in_same_zone(),
         quiet("advised/web"),
     ];
-    let script = zonewise(&workloads, "recommend -o kubectl");
+    let script = zonewise(&workloads, "recommend -o kubectl --safety-net=false");
     run(&script).unwrap();
     let changed = ["api=zonewise.dev/Overlap", "local=true", "web=true +"];
     assert_eq!(settings(&services()), changed);

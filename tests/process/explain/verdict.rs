@@ -288,7 +288,7 @@ fn all_is_not_well_beside_a_zone_without_samples() {
         let is_in_a = it["metadata"]["name"] == "web-p0" || it["metadata"]["name"] == "web-p1";
         it["kind"] != "PodMetrics" || !is_in_a
     });
-    assert_not_measured(&folder, "a whole zone");
+    assert_not_measured(&folder, "lack samples");
 }
 
 #[test]
@@ -350,9 +350,12 @@ fn even_hints_do_not_clear_the_earlier_ones() {
 
 #[test]
 fn all_is_not_well_if_half_of_the_pods_lack_samples() {
-    let folder = changed(&in_same_zone([300; 3]), |it| {
-        let name = it["metadata"]["name"].as_str().unwrap();
-        it["kind"] != "PodMetrics" || !["web-p0", "web-p2", "web-p4"].contains(&name)
-    });
-    assert_not_measured(&folder, "lack a current sample");
+    let without_hints = Workload::new("shop/web", [2; 3], 300);
+    for web in [in_same_zone([300; 3]), without_hints] {
+        let folder = changed(&web, |it| {
+            let name = it["metadata"]["name"].as_str().unwrap();
+            it["kind"] != "PodMetrics" || !["web-p0", "web-p2", "web-p4"].contains(&name)
+        });
+        assert_not_measured(&folder, "lack samples");
+    }
 }

@@ -195,7 +195,7 @@ pub fn assess<'a>(
         basis: busiest.usage.basis,
         assumes_one_thread: busiest.usage.assumes_one_thread(),
         is_at_one_core: is_at_one_core(service, &all),
-        has_unmeasured_zone: has_unmeasured_zone(service, all.iter().chain(&isolated)),
+        lacks_many_pods: lacks_many_pods(service, all.iter().chain(&isolated)),
         pressure,
         sidecar,
         sample_seconds: mean(all.iter().map(seconds)),
@@ -224,14 +224,19 @@ fn is_at_one_core(service: &CachedService<'_>, all: &[PodUsage<'_>]) -> bool {
     PINNED.contains(&most) && !service.states_threads
 }
 
-fn has_unmeasured_zone<'a>(
+fn lacks_many_pods<'a>(
     service: &CachedService<'_>,
     measured: impl Iterator<Item = &'a PodUsage<'a>>,
 ) -> bool {
-    let measured: BTreeSet<Option<u16>> = measured.map(|it| it.zone).collect();
-    let all = pods(&service.snapshot);
-    let mut ready = all.iter().filter(|(_, endpoint)| endpoint.is_ready());
-    ready.any(|(_, endpoint)| !measured.contains(&service.snapshot.zone_of(endpoint).counted()))
+    let (measured, zones): (BTreeSet<PodId>, BTreeSet<Option<u16>>) =
+        measured.map(|it| (it.pod, it.zone)).unzip();
+    let mut ready = pods(&service.snapshot);
+    ready.retain(|(_, endpoint)| endpoint.is_ready());
+    let missing = ready.iter().filter(|(pod, _)| !measured.contains(pod));
+    let lacks_a_zone = ready
+        .iter()
+        .any(|(_, endpoint)| !zones.contains(&service.snapshot.zone_of(endpoint).counted()));
+    lacks_a_zone || 5 * missing.count() > ready.len()
 }
 
 /// The same container in all pods of a region.

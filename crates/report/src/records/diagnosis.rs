@@ -219,24 +219,15 @@ fn unknown_load(run: &DryRun<'_>, row: &ServiceRow, load: &str) -> Option<&'stat
         Some("No problem is known, but most nodes are NotReady, so pods may be dead.")
     } else if load.is_empty() {
         Some("No problem is known, but the pods' load is not measured.")
-    } else if let Some(doubt) = run.cpu.pods.map_or(Some(UNREAD_LIMITS), doubt) {
-        Some(doubt)
-    } else if lacks_samples(row) {
-        Some("No problem is known, but many pods lack a current sample.")
     } else {
-        None
+        run.cpu.pods.map_or(Some(UNREAD_LIMITS), doubt)
     }
-}
-
-fn lacks_samples(row: &ServiceRow) -> bool {
-    let silence = row.measured.as_ref().and_then(|it| it.reason.as_deref());
-    silence.is_some_and(|it| it == "MissingSamples" || it == Silence::StaleSamples.as_str())
 }
 
 /// Why `pods` that seem to have headroom may lack it.
 fn doubt(pods: Utilization) -> Option<&'static str> {
-    if pods.has_unmeasured_zone {
-        Some("No problem is known, but the pods of a whole zone lack samples or limits.")
+    if pods.lacks_many_pods {
+        Some("No problem is known, but many pods, or all of a zone, lack samples or limits.")
     } else if pods.mean_fullness().is_none_or(|mean| mean > BUSY) {
         Some("No problem is known, but the pods have no CPU limit, and may be full.")
     } else if pods.is_at_one_core {

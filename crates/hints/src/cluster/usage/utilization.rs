@@ -79,8 +79,8 @@ pub struct Utilization {
     pub assumes_one_thread: bool,
     /// Whether the container with the most CPU uses about one core, and may have only one thread.
     pub is_at_one_core: bool,
-    /// Whether the figures have none of the ready pods of some zone.
-    pub has_unmeasured_zone: bool,
+    /// Whether the figures lack over a fifth of the ready pods, or all of some zone.
+    pub lacks_many_pods: bool,
     /// `None` if pods have headroom and none is busy.
     pub pressure: Option<Pressure>,
     /// The container behind these shares, if it uses less CPU than the rest of its pod.
