@@ -339,8 +339,8 @@ fn regions(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
 
 /// Prints the zones' shares, the nodes without zone or CPU, and the ignored nodes.
 pub(super) fn capacity(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
-    // Files without Nodes have no zones to show.
-    if capacity.reason_name() == Some(ReasonName::IncompleteInput) {
+    // Without the Nodes, there are no zones to show.
+    if capacity.is_guessed() || capacity.reason_name() == Some(ReasonName::IncompleteInput) {
         return Ok(());
     }
     let measure = match capacity.measure {

@@ -81,8 +81,7 @@ test("the demo's page has the figures of its sample", async () => {
   await open(priced);
   await shows(".totals .value", ["44%", "1", "3 Services", "$1,572"]);
   await shows(".totals > :not(:has(a)) p", ["33% without hints", "of 4 measured Services, in one sample", "The busiest pod is 102% above average.",
-    "Present hints save $286 against no hints.",
-    "zonewise saves $40 against Kubernetes' own hints."]);
+    "$1,858 without hints, so they save $286."]);
   await shows(".recommend code", ["zonewise recommend"]);
   assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|Saves|[Ww]ould gain|By gain/);
   await shows(".notice b", ["The sample, after the rescue."]);
@@ -470,7 +469,7 @@ test("a Service shows its bytes, what limits them, and the demand of each zone",
   await open(sample);
   await answerWith({ services: [{ ...record, traffic, demand }] });
   await click("shop/payments");
-  await shows(".figures > :nth-child(3)", /Estimate \$1,500 Present hints save \$500 against no hints\.$/);
+  await shows(".figures > :nth-child(3)", /Estimate \$1,500 \$2,000 without hints, so they save \$500\.$/);
   await shows(".basis", /^Only 6 of 8.*<i>.*12\.3 MB\/s/);
   await shows(".clients tbody tr", ["zone-a 50% 70%"]);
   await shows(".clients p", /The demand differs/);

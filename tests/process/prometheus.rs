@@ -267,7 +267,9 @@ fn only_dollars_from_exact_bytes_are_a_bound() {
             false,
         ),
     ] {
-        let advice = shop.recommend(server.url(), &[flag]).replace('\n', " ");
+        let advice = shop
+            .recommend(server.url(), &[flag, "shop/web"])
+            .replace('\n', " ");
         assert!(advice.contains(saves), "{advice}");
         let list = shop.explain(&["--prometheus-url", server.url(), flag]);
         for text in [&advice, stdout(&list)] {

@@ -43,6 +43,8 @@ pub enum Problem {
     FutureMetrics,
     /// A caller of the Service is in a namespace that the user may not list.
     ForbiddenCaller,
+    /// The user may not list the Nodes.
+    ForbiddenNodes,
     /// The CPU requests and limits of a Pod can't be read.
     BadPod,
     /// The `addressType` of a slice is absent or misspelt.
@@ -123,6 +125,9 @@ impl Problem {
                  and check the clocks of the nodes.",
                 Samples::MAX_AGE.as_secs() / 60
             ),
+            Self::ForbiddenNodes => "Whether its hints are right depends on the sizes of the \
+                zones. To see that, you need permission to list Nodes."
+                .to_owned(),
             Self::ForbiddenCaller => format!(
                 "A caller of {subjects} is in another namespace. To count its endpoints, you need permission to list \
                  Services and EndpointSlices in the whole cluster."

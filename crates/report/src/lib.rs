@@ -77,10 +77,10 @@ pub use self::preview::{
     may_be_candidate,
 };
 pub use self::recommend::{
-    ChangeCommands, Gain, GainKind, Gains, InheritedOverlap, NamespaceGains, NamespaceOptIn,
-    ProtocolGain, Recommendation, SavingHistory, SavingReport, ServiceAction, ServiceHistory,
-    ServiceSettings, SkippedService, StepTotals, Steps, WhyNoAction, WhyNoAnnotation,
-    WithoutAnnotation,
+    ChangeCommands, Comparison, Gain, GainKind, Gains, InheritedOverlap, NamespaceGains,
+    NamespaceOptIn, Outcome, ProtocolGain, Recommendation, SavingHistory, SavingReport,
+    ServiceAction, ServiceHistory, ServiceSettings, SkippedService, StepTotals, Steps, WhyNoAction,
+    WhyNoAnnotation, WithoutAnnotation,
 };
 pub use self::records::build::rewrites_when_decided;
 pub use self::records::category::Category;

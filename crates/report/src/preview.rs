@@ -8,7 +8,8 @@
 //! The forecast takes all CPU for traffic, and assumes that the clients stay where they are.
 //!
 //! `demand` fits the sample, `history` scales it to the week's peak, and `loss` makes the forecast.
-//! `candidates` judges the Services that have no hints yet, by their `peak_load`.
+//! `candidates` judges the Services that have no hints yet, by their `peak_load`. `same_zone` uses
+//! that for any Service, to compare a plan with `PreferSameZone`.
 
 pub(crate) mod assumption;
 mod candidates;
@@ -18,6 +19,7 @@ mod history;
 mod loss;
 pub(super) mod outlook;
 mod peak_load;
+mod same_zone;
 mod zoneless;
 
 use std::collections::BTreeMap;
@@ -44,6 +46,7 @@ use self::loss::Losses;
 pub use self::outlook::InZoneGain;
 use self::outlook::outlook;
 pub(crate) use self::peak_load::PeakLoad;
+pub(crate) use self::same_zone::UnderSameZone;
 use super::input::filter::Filter;
 use super::input::history::NoHistory;
 use super::input::survey::Survey;

@@ -20,11 +20,13 @@
 //! | `namespaces.rs` | the annotation's part of the plan, and what it has reached |
 //! | `work.rs` | what more work would add to a Service |
 //! | `savings.rs` | the past, present and possible savings of each Namespace |
+//! | `comparison.rs` | the cost and the risks of the plan, beside those of `PreferSameZone` |
 //! | `rank.rs` | the order of the Services |
 //! | `totals.rs` | the traffic in zone and the cost of all |
 
 mod change;
 mod choice;
+mod comparison;
 mod effect;
 mod guess;
 mod namespaces;
@@ -54,6 +56,7 @@ use zonewise_hints::words::Keyword;
 
 pub use self::change::{ChangeCommands, ServiceChange, ServiceSettings};
 use self::choice::choose;
+pub use self::comparison::{Comparison, Outcome};
 use self::effect::Effect;
 pub use self::namespaces::{InheritedOverlap, NamespaceOptIn, SkippedService};
 use self::plan::Plan;
@@ -84,6 +87,8 @@ const LARGE: f64 = 0.05;
 pub struct Recommendation {
     /// For all of them.
     pub totals: StepTotals,
+    /// The plan beside the other choices.
+    pub comparison: Comparison,
     /// The annotation that applies most actions. `None` if it suits no Namespace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace_opt_in: Option<NamespaceOptIn>,
@@ -302,6 +307,7 @@ impl Recommendation {
 
         Self {
             totals: StepTotals::of(survey, &plan.sizes, &plan.choices),
+            comparison: Comparison::of(survey, &plan.sizes, &plan.choices),
             namespace_opt_in: NamespaceOptIn::of(survey, &plan),
             without_annotation: std::mem::take(&mut plan.without_annotation),
             inherited_overlap: InheritedOverlap::of(survey, &plan.sizes, &plan.choices),

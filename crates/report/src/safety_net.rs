@@ -34,7 +34,7 @@ use zonewise_load::{
 };
 
 pub(super) use self::obstacle::Effect;
-use self::obstacle::{NetObstacle, RESETS};
+use self::obstacle::{NOT_INSTALLED, NetObstacle, RESETS};
 use super::input::survey::Observer;
 use super::trials::dry_run::DryRun;
 
@@ -291,6 +291,10 @@ impl NetReport {
         let is_asked_for = self.evidence.facts.installation.health != Health::NotInstalled
             || annotations.iter().any(|it| it.safety_net.is_some());
         self.state == NetState::Unprotected && is_asked_for
+    }
+
+    pub(crate) fn lacks_only_the_installation(&self) -> bool {
+        self.reason.as_deref() == Some(NOT_INSTALLED)
     }
 
     /// Whether the net gives no help because the data plane would reset connections.

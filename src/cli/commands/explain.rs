@@ -1,5 +1,6 @@
 //! `zonewise explain`.
 
+mod events;
 mod fail_on;
 mod live;
 mod long_form;
@@ -145,6 +146,7 @@ impl ExplainArgs {
             some_decisions: None,
             retention: self.retention(),
             shows_slices: !self.is_list(),
+            needs_nodes: self.asks_for_preview(),
         }
     }
 
@@ -292,6 +294,11 @@ async fn explain(args: &mut ExplainArgs) -> Result<(), Failure> {
         selects_nothing: filter.services(survey.cluster).is_empty(),
         ..Basis::default()
     };
+    if let Some(connection) = view.connection()
+        && args.services.selection.has_names()
+    {
+        basis.events = events::read(&connection.client, &filter.services(survey.cluster)).await;
+    }
     if judges_loads {
         basis.loads = Loads::of_survey(&survey, &filter);
     }

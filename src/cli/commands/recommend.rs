@@ -2,6 +2,7 @@
 
 mod caveats;
 mod chart_values;
+pub(super) mod comparison;
 mod kubectl;
 mod kustomize;
 mod namespaces;
@@ -9,6 +10,7 @@ mod next_step;
 mod protocols;
 pub(super) mod report;
 mod savings;
+mod to_do;
 
 use std::io::{self, Write};
 use std::time::Duration;
@@ -42,7 +44,8 @@ use crate::survey::metrics::Purpose;
 
 /// Show what zonewise would save, and what to annotate
 ///
-/// Shows one plan: an annotation for whole Namespaces, and a setting of their own for the Services
+/// Compares the cost and the risks of the cluster as it is, of PreferSameZone on every Service, and of
+/// one plan: an annotation for whole Namespaces, and a setting of their own for the Services
 /// that it can't reach. A Service gets Overlap, PreferSameZone, the safety net, or nothing. At the
 /// measured load and with short connections, the plan fills no pod, wherever the clients are. With
 /// --prometheus-url, that load is the week's peak. With that flag or with --bytes-from kubelets,
@@ -106,10 +109,10 @@ pub(in crate::cli) struct RecommendArgs {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
 enum RecommendOutput {
-    /// The 20 largest changes, the reasons for the other Services, the total and the commands
+    /// One screen: the comparison with PreferSameZone, the largest changes, what to do, and the commands
     #[default]
     Table,
-    /// The same with all changes
+    /// The same with all Services, the names of those at risk, and all caveats
     Wide,
     /// The action and the reason of every Service
     Json,
@@ -263,6 +266,7 @@ async fn answer(args: &RecommendArgs, mut invocation: Invocation) -> Result<Answ
         some_decisions: Some(&args.decisions),
         retention: Retention::Records,
         shows_slices: false,
+        needs_nodes: true,
     };
     let mut view = View::read(&request).await?;
     let cluster = view.surveyor.cluster.clone();
@@ -380,25 +384,49 @@ fn print(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Res
             protocols::comment(out, answer)
         }
         RecommendOutput::Values => chart_values::print(out, answer),
-        RecommendOutput::Table | RecommendOutput::Wide => {
-            if args.selection.has_names() {
-                report::print_in_full(out, recommendation)?;
-            } else {
-                report::print_rows(out, recommendation, args.output == RecommendOutput::Wide)?;
-            }
-            savings::print(out, answer, args.output == RecommendOutput::Wide)?;
-            let mut caveats = caveats::deciding(answer);
-            // A source can answer without the counters of some pods, and no warning shows that.
-            let bytes = answer.bytes.as_ref();
-            let lacks_counters = bytes.is_some_and(|it| !it.without_counters.is_empty());
-            if lacks_counters || args.bytes.bytes_from.is_some() {
-                caveats.extend(caveats::of_missing_bytes(answer));
-            }
-            report::print_caveats(out, &caveats)?;
-            report::print_totals(out, recommendation, answer.bytes.as_ref())?;
-            render::wrapped(out, render::DIM, caveats::of_dollars(answer))?;
-            answer.print_next_step(out)?;
-            protocols::print(out, answer, args.output == RecommendOutput::Wide)
+        RecommendOutput::Table | RecommendOutput::Wide => print_report(out, args, answer),
+    }
+}
+
+fn print_report(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> io::Result<()> {
+    let recommendation = &answer.recommendation;
+    let is_wide = args.output == RecommendOutput::Wide;
+    let in_full = is_wide || args.selection.has_names();
+    if args.selection.has_names() {
+        report::print_in_full(out, recommendation)?;
+        report::print_totals(out, recommendation)?;
+        savings::print(out, answer, is_wide)?;
+    } else {
+        comparison::print(out, recommendation, is_wide)?;
+        savings::print(out, answer, is_wide)?;
+        // What is left to do comes first.
+        if recommendation.has_changes() {
+            writeln!(out)?;
+            report::print_rows(out, recommendation, is_wide)?;
+            to_do::print(out, recommendation, is_wide)?;
+        } else {
+            to_do::print(out, recommendation, is_wide)?;
+            writeln!(out)?;
+            report::print_rows(out, recommendation, is_wide)?;
         }
     }
+
+    let mut caveats = caveats::deciding(answer);
+    if in_full {
+        caveats.extend(caveats::of_statements(recommendation));
+    }
+    // A source can answer without the counters of some pods, and no warning shows that.
+    let bytes = answer.bytes.as_ref();
+    let lacks_counters = bytes.is_some_and(|it| !it.without_counters.is_empty());
+    if lacks_counters || args.bytes.bytes_from.is_some() {
+        caveats.extend(caveats::of_missing_bytes(answer));
+    }
+    report::print_caveats(out, &caveats)?;
+    report::print_basis(out, recommendation, bytes, in_full)?;
+    render::wrapped(out, render::DIM, caveats::of_dollars(answer))?;
+    answer.print_next_step(out, in_full)?;
+    if in_full || !recommendation.has_changes() {
+        protocols::print(out, answer, is_wide)?;
+    }
+    Ok(())
 }

@@ -7,6 +7,7 @@ pub(in crate::cli) mod input;
 mod listing;
 pub(in crate::cli) mod refusals;
 pub(in crate::cli) mod releases;
+mod zones;
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -63,6 +64,8 @@ pub(in crate::cli) struct Request<'a> {
     pub retention: Retention,
     /// Whether the output shows whole slices.
     pub shows_slices: bool,
+    /// If not, a user who may read only one namespace gets a report with equal zones.
+    pub needs_nodes: bool,
 }
 
 /// A cluster, and how zonewise decides in it.
@@ -317,10 +320,14 @@ impl View {
         self.surveyor.peaks = self.peaks(filter).await.into();
     }
 
-    /// Whether the samples are those of `recommend`.
+    /// Whether the objects and the samples are those of `recommend`.
     pub(in crate::cli) fn can_recommend(&self, filter: &Filter) -> bool {
         let has_limits = self.files().is_some() || reads_all_limits(&self.surveyor.cluster, filter);
-        self.surveyor.sampling.is_some() && has_limits
+        let lacks_nodes = match &self.origin {
+            Origin::Cluster(listed) => listed.refusals.hides_nodes(),
+            Origin::Files(_) => false,
+        };
+        self.surveyor.sampling.is_some() && has_limits && !lacks_nodes
     }
 
     /// Adds the picks of an inherited Overlap to the cluster, once the samples and bytes are read.
@@ -426,6 +433,9 @@ impl View {
         let mut source = SourceObjects::new(&listed.objects);
         if listed.refusals.hides_callers() && !self.surveyor.settings.callers_in_namespace_only {
             source = source.only_in(&listed.refusals.namespace);
+        }
+        if listed.refusals.hides_nodes() {
+            source = source.with_guessed_nodes();
         }
         source.with_signs(&listed.proxied, self.surveyor.sampling.as_deref())
     }

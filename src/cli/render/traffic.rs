@@ -143,43 +143,22 @@ pub(super) fn money(totals: &TrafficTotals, savings: Savings) -> Option<String> 
             bytes(totals.bytes_per_second, is_bound)
         ));
     }
-    // `present_saving` compares with no hints, so the line of costs leaves that stage out.
-    let costs = Stages {
-        without_hints: None,
-        ..totals.monthly_cost
-    };
-    Some(cost_line(costs)? + &present_saving(totals, savings))
+    Some(cost_line(totals.monthly_cost)? + &present_saving(totals, savings))
 }
 
-/// The clauses that say what the stored hints save, and how much of that is due to zonewise. They continue a line.
+/// The clauses that say what the stored hints save, and what protection costs. They continue a line.
 fn present_saving(totals: &TrafficTotals, savings: Savings) -> String {
-    let by_all_hints = amount(totals.monthly_saved);
-    let by_zonewise = amount(savings.monthly_saved_by_zonewise);
-
     let mut clauses = Vec::new();
     if let Some(saved) = totals.monthly_saved
-        && by_all_hints.is_some()
+        && let Some(size) = amount(Some(saved.abs()))
     {
         let verb = if saved < 0.0 { "add" } else { "save" };
-        let size = dollars(saved.abs());
-        clauses.push(format!("; present hints {verb} {size} against no hints"));
+        clauses.push(format!("; present hints {verb} {size}"));
     }
-    if let Some(own) = &by_zonewise {
-        // The amounts are compared as they are printed, so that the line never repeats a figure.
-        if by_zonewise == by_all_hints {
-            clauses.push(", all of it due to zonewise".to_owned());
-        } else if let Some(saved) = savings.monthly_saved_by_zonewise
-            && saved < 0.0
-        {
-            let less = dollars(-saved);
-            clauses.push(format!(
-                "; Kubernetes' own hints would cost {less} less, but can overload pods"
-            ));
-        } else {
-            clauses.push(format!(
-                "; zonewise saves {own} against Kubernetes' own hints"
-            ));
-        }
+    if let Some(cost) = amount(savings.monthly_protection_cost) {
+        clauses.push(format!(
+            "; protection costs {cost}, while zones borrow pods"
+        ));
     }
     clauses.concat()
 }

@@ -41,6 +41,12 @@ impl FixedServer {
         self.with(path, &json!({"metadata": {}, "items": items}))
     }
 
+    /// The `other` server's answers apply to the paths that have none here.
+    pub fn before(mut self, other: Self) -> Self {
+        self.answers.extend(other.answers);
+        self
+    }
+
     pub fn start(self) -> Self {
         let answers = self.answers.clone();
         self.server

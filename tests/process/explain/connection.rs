@@ -48,7 +48,7 @@ fn an_api_error_is_reported_with_the_server_and_its_message() {
     let server = format!("http://{}", listener.local_addr().unwrap());
     let folder = kubeconfig(&server);
     let refuse = |mut stream: std::net::TcpStream| {
-        let status = r#"{"kind":"Status","apiVersion":"v1","status":"Failure","message":"nodes is forbidden","reason":"Forbidden","code":403}"#;
+        let status = r#"{"kind":"Status","apiVersion":"v1","status":"Failure","message":"services is forbidden","reason":"Forbidden","code":403}"#;
         let _ = stream.read(&mut [0; 4096]).unwrap();
         let length = status.len();
         let head = format!(
@@ -62,7 +62,10 @@ fn an_api_error_is_reported_with_the_server_and_its_message() {
     assert_failure(
         &output,
         2,
-        &[&server, "refuses to list nodes: nodes is forbidden (403)"],
+        &[
+            &server,
+            "refuses to list services: services is forbidden (403)",
+        ],
     );
     assert_one_line(&output);
 }

@@ -135,7 +135,8 @@ async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
     let peak = serve.metrics().values("zonewise_load_cpu_peak_ratio", &[]);
     assert_eq!(peak, [0.95], "the glance counts");
     let log = serve.log_text();
-    assert!(log.contains(note) && !log.contains("hunter2"), "{log}");
+    assert!(log.contains(&trigger) && !log.contains("hunter2"), "{log}");
+    assert!(note.ends_with("zonewise.dev/mode=Off."), "{note}");
 }
 
 #[tokio::test]

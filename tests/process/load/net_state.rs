@@ -132,7 +132,7 @@ async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timel
     );
     let note = started["note"].as_str().unwrap();
     assert!(
-        note.starts_with("c has 1 of 9 pods, and borrows 3 from a. Its pod"),
+        note.contains("other zones. c has 1 of 9 pods, and borrows 3 from a. Its pod"),
         "{note}"
     );
     // The pods that remain take over the load, so the rescue is still needed.

@@ -100,12 +100,12 @@ async fn bill(company: &Company, flags: &str) -> Bill {
     let output = tokio::task::spawn_blocking(move || command.output().unwrap());
     let output = output.await.unwrap();
 
-    let (text, warnings) = (stdout(&output).replace('\n', " "), stderr(&output));
+    let (text, warnings) = (crate::commands::unwrapped(stdout(&output)), stderr(&output));
     let dollars_after = |words: &str| -> Option<f64> {
         let (figure, _) = text.split_once(words)?.1.split_once(' ')?;
         figure.replace(',', "").parse().ok()
     };
-    let printed = dollars_after("Cost a month: $");
+    let printed = dollars_after(" today $");
     let mut downloaders = company.downloaders().into_iter();
     let words = warnings.split([' ', ',']);
     Bill {

@@ -518,13 +518,17 @@ fn prometheus_adds_the_weeks_peak_and_weighs_by_bytes() {
     assert!((dollars("end") / cost - 0.25).abs() < 0.01, "{totals}");
 
     // Half of 18 and of 6 MB/s count, and two thirds of those cross zones.
-    let text = output(&folder, &format!("--prometheus-url {}", prometheus.url()));
+    let text = output(
+        &folder,
+        &format!("-o wide --prometheus-url {}", prometheus.url()),
+    );
     let text = in_one_line(&text);
     for part in [
+        "today $420",
+        "this plan $105",
         "shop/peaky $315 $315 33% → 100% Overlap",
         "shop/busy $105 $0 33% none: no safe start",
         // Counters can miss bytes, and can't tell a Service's own from those of its calls.
-        "$420 now; these changes save about $315.",
         "It may have a caller's bytes",
     ] {
         assert!(text.contains(part), "{part} in {text}");

@@ -213,8 +213,8 @@ async fn clients_that_leave_no_difference_get_an_upper_estimate() {
         let mut summaries = summaries();
         summaries[0]["pods"].as_array_mut().unwrap().push(client);
         let output = run(with_summaries(&summaries), &format!("recommend {FLAG}")).await;
-        let report = stdout(&output).replace('\n', " ");
-        assert!(report.contains("Cost a month: $210"), "{report}");
+        let report = in_one_line(stdout(&output));
+        assert!(report.contains("today $210"), "{report}");
         assert_eq!(
             report.contains("a month costs $420"),
             cause.is_some(),

@@ -147,9 +147,9 @@ fn the_rest_of_the_plan_is_still_offered_after_the_annotation() {
 
     let rows = |text: &str| text.lines().filter(|it| it.starts_with("shop/")).count();
     let table = output(&folder, "");
-    assert_eq!(rows(&table), 20);
+    assert_eq!(rows(&table), 5);
     assert!(
-        table.contains("183 more") && table.contains("-o wide"),
+        table.contains("198 more") && table.contains("-o wide"),
         "{table}"
     );
     assert_eq!(rows(&output(&folder, "-o wide")), 203);
@@ -205,7 +205,7 @@ fn each_namespace_without_the_annotation_has_a_reason() {
         {"namespace": "done", "reason": "HasSetting"},
     ]);
     assert_eq!(recommend(&folder, "")["withoutAnnotation"], reasons);
-    let text = in_one_line(&output(&folder, ""));
+    let text = in_one_line(&output(&folder, "-o wide"));
     assert!(text.contains("No annotation for calls") && text.contains("No annotation for done"));
 }
 

@@ -71,8 +71,8 @@ fn the_totals_weigh_each_service_by_the_cpu_of_its_pods() {
     // busy stays at a third, because no step is safe.
     assert_eq!(steps(&report["totals"]["inZone"]), ["33", "60", "60"]);
     let text = output(&cluster(&[], &workloads), "");
-    let total = "In zone, weighed by CPU: 33% now, up to 60% with these changes.";
-    assert_eq!(row(&text, "In zone"), total, "{text}");
+    assert_eq!(row(&text, "today"), "today 0 of 4 33% 0", "{text}");
+    assert_eq!(row(&text, "this plan"), "this plan 2 of 4 60% 0", "{text}");
 }
 
 #[test]
@@ -85,7 +85,8 @@ fn totals_that_will_get_worse_read_as_no_gain_and_blame_no_change() {
     let mut web = web.storing(EVEN_WEIGHTS, "spread=30");
     web.hint_own_zones();
     let folder = cluster(&[], &[web]);
-    let text = output(&folder, "");
+    assert!(!output(&folder, "").contains("A saving arrives"));
+    let text = output(&folder, "shop/web");
     let total = ": 100% now, and 73% once all hints and changes are in place.";
     assert!(in_one_line(&text).contains(total), "{text}");
 
@@ -94,7 +95,10 @@ fn totals_that_will_get_worse_read_as_no_gain_and_blame_no_change() {
     let Some(prometheus) = Prometheus::with(&series).start() else {
         return;
     };
-    let text = output(&folder, &format!("--prometheus-url {}", prometheus.url()));
+    let text = output(
+        &folder,
+        &format!("shop/web --prometheus-url {}", prometheus.url()),
+    );
     let cost = "Cost a month: $0 now, and $105 once all hints and changes are in place.";
     assert_eq!(row(&text, "Cost a month"), cost, "{text}");
 }
@@ -132,10 +136,10 @@ fn every_change_has_a_row_and_the_other_services_one_for_each_reason() {
         report.lines().all(|it| it.chars().count() <= 80),
         "{report}"
     );
-    // The totals and the next step stay on the screen.
-    let (_, end) = report.split_once("In zone, weighed").unwrap();
-    assert!(end.lines().count() < 12, "{end}");
-    assert_eq!(report.matches("renew their connections").count(), 1);
+    assert_eq!(
+        in_one_line(&report).matches("as clients restart").count(),
+        1
+    );
 }
 
 #[test]

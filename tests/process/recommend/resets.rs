@@ -4,7 +4,7 @@ use super::*;
 
 pub(super) const RESETS: &str = "hints would reset connections";
 
-fn agent(name: &str, container: &Value) -> Value {
+pub(super) fn agent(name: &str, container: &Value) -> Value {
     json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet",
         "metadata": {"name": name, "namespace": "kube-system"},

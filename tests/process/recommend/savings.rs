@@ -175,7 +175,10 @@ fn the_month_counts_each_service_once_and_only_while_it_was_scraped() {
     let total = metrics.values("zonewise_monthly_saved_dollars", &[]);
     assert_eq!(metrics.values(DOLLARS, &[]), total);
 
-    let text = in_one_line(&output(&folder, &asking(&prometheus)));
+    let text = in_one_line(&output(
+        &folder,
+        &format!("{} -o wide", asking(&prometheus)),
+    ));
     for part in ["saved $94 in the 26 days", "shop $84 $105", "blog -$10 $0"] {
         assert!(text.contains(part), "{part} in {text}");
     }

@@ -199,7 +199,7 @@ fn a_fixed_spread_that_is_as_wide_ends_the_first_step_in_every_report() {
 #[test]
 fn a_start_that_is_too_hot_for_its_next_step_says_so() {
     for (millicores, expected) in [
-        (200, "the loop narrows its spread"),
+        (200, "more stays in zone step by step"),
         (870, "no step is safe"),
     ] {
         let web = Workload::new("shop/web", TWO_EACH, millicores);

@@ -62,7 +62,10 @@ fn a_higher_threshold_gains_what_the_report_says() {
     let advice = advice_for(web.clone());
     let gain = &advice["thresholdGain"];
     assert_eq!(gain["threshold"], 0.7, "{advice}");
-    let text = in_one_line(&output(&cluster(&[], std::slice::from_ref(&web)), ""));
+    let text = in_one_line(&output(
+        &cluster(&[], std::slice::from_ref(&web)),
+        "-o wide",
+    ));
     assert!(text.contains("70% on shop/web adds 25 points"), "{text}");
 
     let promised = advice["inZone"]["end"].as_f64().unwrap() + gain["inZone"].as_f64().unwrap();

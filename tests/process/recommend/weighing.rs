@@ -40,9 +40,12 @@ fn both_commands_weigh_by_cpu_only_if_half_of_the_services_have_it() {
             assert_eq!(format!("{:.0}", 100.0 * now), percent, "{sampled}");
         }
 
-        for line in ["recommend -f a", "explain -A -f a"] {
+        for (line, total) in [
+            ("recommend -f a", format!("today 3 of 15 {percent}%")),
+            ("explain -A -f a", format!(": {percent}% now")),
+        ] {
             let text = in_one_line(stdout(&folder.run(line)));
-            assert!(text.contains(&format!(": {percent}% now")), "{text}");
+            assert!(text.contains(&total), "{text}");
             let left_out = format!("leaves out {unweighed} Services");
             assert_eq!(text.contains(&left_out), unweighed > 0, "{text}");
         }
@@ -55,11 +58,12 @@ fn without_bytes_the_totals_lead_with_the_local_services_and_are_not_called_traf
         let folder = with_samples_for(sampled);
         assert_eq!(recommend(&folder, "")["totals"]["localServices"], 3);
         assert_eq!(folder.report("-f a")["totals"]["localServices"], 3);
-        for line in ["recommend -f a", "explain -A -f a"] {
-            let text = in_one_line(stdout(&folder.run(line)));
-            let (_, totals) = text.split_once("in zone): 3 of 15").expect(&text);
-            assert!(totals.contains(&format!("weighed by {weights}:")), "{text}");
-            assert!(!text.contains("Traffic in zone"), "{text}");
-        }
+        let text = in_one_line(stdout(&folder.run("explain -A -f a")));
+        let (_, totals) = text.split_once("in zone): 3 of 15").expect(&text);
+        assert!(totals.contains(&format!("weighed by {weights}:")), "{text}");
+        let advice = in_one_line(&output(&folder, ""));
+        let heading = format!("LOCAL IN ZONE BY {}", weights.to_uppercase());
+        assert!(advice.starts_with(&heading), "{advice}");
+        assert!(!(text + &advice).contains("Traffic in zone"));
     }
 }

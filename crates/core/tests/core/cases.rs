@@ -6,11 +6,9 @@ use zonewise_files::Objects;
 use zonewise_hints::cluster::parse::selector::Selector;
 use zonewise_hints::cluster::records::node::NodeRules;
 use zonewise_hints::cluster::store::StoreRules;
-use zonewise_hints::decide::input::stored::StoredHints;
-use zonewise_hints::decide::{Snapshot, decide};
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::settings::Settings;
-use zonewise_report::{Filter, PortsReport, Report, ServiceReport, summary};
+use zonewise_report::{Filter, PortsReport, Report, ServiceReport};
 
 use crate::decisions::annotate;
 use crate::regions::TWICE;
@@ -56,21 +54,6 @@ impl Case {
         Report::new(&cluster, &self.settings, &self.objects, &Filter::default())
     }
 
-    /// Decides each slice of a Service and summarizes the result.
-    fn summary(&self, service: &str) -> String {
-        let writer = self.objects.load(self.rules.clone(), crate::now());
-        let cluster = writer.cluster();
-        let snapshot = Snapshot::take(&cluster, Some(service));
-        let stored = snapshot.service().expect("it is known").slices.iter();
-        let decided = stored.map(|slice| {
-            let stored = StoredHints::AsSent;
-            let decision = decide(&snapshot, Some(service), slice, &stored, &self.settings);
-            (decision.apply(slice), decision)
-        });
-        let (slices, decisions): (Vec<_>, Vec<_>) = decided.unzip();
-        summary::hinted(&snapshot, &decisions[0], &slices.iter().collect::<Vec<_>>())
-    }
-
     /// The report for the only Service.
     fn service(&self) -> ServiceReport {
         let [service] =
@@ -111,7 +94,6 @@ fn figures_are_per_port_if_ports_have_different_endpoints() {
         "Behind port a, 3 ready endpoints serve 3 zones in proportion to CPU; each serves its own zone; load is even. \
          Behind port b, 2 ready endpoints serve 3 zones in proportion to CPU; 2 serve several zones; load is even."
     );
-    assert_eq!(case.summary("app/lb1"), service.message);
     assert_eq!(
         (
             rounded(service.in_zone_share),

@@ -39,12 +39,12 @@ pub struct FullPod {
 }
 
 impl FullPod {
-    /// The likely causes and the remedy, as a lowercase clause.
-    pub const ADVICE: &str = "either clients keep their connections to the pod, or it is slower \
-                              or has work of its own; hints move no open connection, so in the \
-                              first case, restart the clients";
+    /// The likely cause and the remedy, as a lowercase clause.
+    pub const ADVICE: &str = "clients probably keep their connections to the pod, and hints move no \
+                              open connection; restart the clients, and if that does not help, \
+                              the pod";
 
-    /// The fact, its likely causes and the remedy, as sentences.
+    /// The fact, its likely cause and the remedy, as sentences.
     pub fn message(&self) -> String {
         let state = if self.is_ready {
             " while others have headroom"

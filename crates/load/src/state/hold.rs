@@ -105,9 +105,8 @@ pub struct HoldReport {
 
 impl fmt::Display for Hold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // One Service can't tell these causes apart, so the message names no zone.
-        const CAUSE: &str = "the load does not follow the hints, as with long-lived connections, or pods whose CPU is not traffic \
-                             or that do no work";
+        const CAUSE: &str =
+            "the load does not follow the hints, probably because clients keep their connections";
         match self {
             Self::Paused(until) => write!(
                 f,

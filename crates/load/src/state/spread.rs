@@ -76,7 +76,7 @@ impl fmt::Display for SpreadWait {
             Self::Unmeasured => f.write_str("there are no usable samples; it narrows once they return"),
             Self::Metrics { is_start } => {
                 f.write_str(
-                    "the pods have no metrics, so nothing shows where the clients are; it narrows once metrics-server or the load query reports them",
+                    "the pods have no metrics, so nothing shows where the clients are; more stays in zone once metrics-server or the load query reports them",
                 )?;
                 // Any other spread may stand for clients that are known to be uneven.
                 if *is_start {
@@ -95,7 +95,7 @@ impl fmt::Display for SpreadWait {
             ),
             Self::WeakPod(pod) => write!(
                 f,
-                "pod {pod} uses more of its CPU capacity than others with the same traffic, so the next step could make it busy; it narrows once that pod has more CPU or is replaced, or the load falls"
+                "pod {pod} uses more of its CPU capacity than others with the same traffic, so more traffic could make it busy; more stays in zone once that pod has more CPU or is replaced, or the load falls"
             ),
             Self::NoGain => f.write_str(
                 "no step would keep more traffic in its zone; it narrows once more zones have pods",

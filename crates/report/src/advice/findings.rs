@@ -50,11 +50,9 @@ mod spread;
 use zonewise_hints::cluster::facts::data_plane::IgnoringNodes;
 use zonewise_hints::cluster::facts::suitability::{Mesh, Objection};
 use zonewise_hints::cluster::metadata::annotations::{HEURISTIC, InvalidValue, TopologyMode};
-use zonewise_hints::cluster::records::service::TrafficDistribution;
 use zonewise_hints::cluster::records::service_facts::ServiceFacts;
 use zonewise_hints::cluster::store::Bypass as Sign;
 use zonewise_hints::cluster::usage::pod_signs::PodSign;
-use zonewise_hints::decide::policy::OptInSource;
 use zonewise_hints::decide::policy::PlanParams;
 use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::keep::Quality;
@@ -270,7 +268,6 @@ pub(super) static RULES: &[Rule] = {
     rule(Note, "SpreadWithoutOptIn", "", spread::without_opt_in),
     rule(Note, "HandedToKubernetes", "", handed_to_kubernetes),
     rule(Note, "OverriddenHeuristic", "", overridden_heuristic),
-    rule(Note, "InheritedOptIn", "", inherited_opt_in),
     rule(Note, "Planned", "", only_planned),
     rule(Note, "UnfitNodes", "", nodes::without_unfit_nodes),
     rule(Note, "WindowsNodes", "", nodes::windows_nodes),
@@ -388,31 +385,6 @@ fn overridden_heuristic(advice: &Advice<'_>) -> Option<String> {
         "{HEURISTIC} has no effect beside {}: Disabled.",
         key.key()
     ))
-}
-
-/// Data planes read neither a Namespace nor zonewise's settings.
-fn inherited_opt_in(advice: &Advice<'_>) -> Option<String> {
-    let params = advice.run.overall.params.as_ref()?;
-    let source = match params.source {
-        // Another finding names what this data plane needs.
-        _ if advice.run.is_unseen() => return None,
-        OptInSource::Namespace => "its Namespace",
-        OptInSource::DefaultMode => "the default mode",
-        _ => return None,
-    };
-    match advice.run.record()?.traffic_distribution {
-        None => Some(format!(
-            "Only {source} opts this Service in, so Cilium since 1.18 and kube-proxy 1.30 ignore its hints. There, \
-             zonewise recommend says whether a setting on the Service is safe."
-        )),
-        // The field must go, because Kubernetes would keep rewriting the hints that the annotation asks for.
-        Some(TrafficDistribution::SameZone) => Some(format!(
-            "Only {source} opts this Service in, so kube-proxy 1.30 ignores its hints. So do Cilium 1.18 and 1.19, unless \
-             trafficDistribution is PreferClose. There, zonewise recommend says whether a setting on the Service is safe."
-        )),
-        // No annotation can replace that field.
-        Some(TrafficDistribution::SameNode) => None,
-    }
 }
 
 /// Its owner may have meant `Off`, and should see why the safety net still acts.

@@ -50,6 +50,10 @@ pub struct TrafficTotals {
 pub struct Savings {
     /// What the Services that zonewise hints save against Kubernetes' own hints. `None` if it is unknown.
     pub monthly_saved_by_zonewise: Option<f64>,
+    /// What the Services that keep less in zone than under those hints cost on top. It is absent if
+    /// there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub monthly_protection_cost: Option<f64>,
 }
 
 impl Savings {
@@ -65,10 +69,14 @@ impl Savings {
 
     /// Takes one credit for each Service.
     pub fn sum(credits: impl Iterator<Item = Credit>) -> Self {
-        let dollars = credits.filter_map(|it| it.monthly_dollars);
-        Self {
-            monthly_saved_by_zonewise: dollars.reduce(|sum, next| sum + next),
+        let mut savings = Self::default();
+        for dollars in credits.filter_map(|it| it.monthly_dollars) {
+            *savings.monthly_saved_by_zonewise.get_or_insert_default() += dollars;
+            if dollars < 0.0 {
+                *savings.monthly_protection_cost.get_or_insert_default() -= dollars;
+            }
         }
+        savings
     }
 }
 

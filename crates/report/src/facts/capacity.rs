@@ -90,6 +90,11 @@ impl CapacityReport {
         self.reason.as_ref()?.parse().ok()
     }
 
+    /// Whether the zones are only those that the slices name, because the user may not list Nodes.
+    pub fn is_guessed(&self) -> bool {
+        self.usable && self.zones.is_empty()
+    }
+
     /// Like [`Self::new`], with the notes on Windows, tainted and cordoned nodes.
     pub fn of(cluster: &Cluster) -> Self {
         let measured = cluster.capacity();

@@ -9,6 +9,8 @@ use zonewise_files::{Input, Problem, Warning};
 pub(crate) struct Gaps<'a> {
     pub no_nodes: bool,
     pub no_slices: bool,
+    /// Whether the Nodes only stand in for the zones that the slices name.
+    pub has_guessed_nodes: bool,
     /// The Services with a selector. Kubernetes gives each at least one slice, even without pods.
     pub selecting: Option<&'a HashSet<String>>,
     /// By `namespace/name` of a Service.
@@ -43,6 +45,7 @@ impl<'a> Gaps<'a> {
         Self {
             no_nodes: has(Problem::NoNodes),
             no_slices: has(Problem::NoSlices),
+            has_guessed_nodes: false,
             selecting: Some(&input.selecting),
             warnings,
             skipped_nodes,

@@ -82,6 +82,14 @@ impl<'a> SourceObjects<'a> {
         self
     }
 
+    /// Says that the Nodes only stand in for the zones of the slices. A Service whose decided hints
+    /// differ from its stored ones gets the reason `IncompleteInput`.
+    #[must_use]
+    pub fn with_guessed_nodes(mut self) -> Self {
+        self.gaps.has_guessed_nodes = true;
+        self
+    }
+
     /// Adds the signs in routes and PodMetrics that hints can't reach some traffic.
     #[must_use]
     pub fn with_signs(self, proxied: &'a ProxiedServices, sampling: Option<&'a Sampling>) -> Self {

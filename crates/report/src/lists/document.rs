@@ -95,6 +95,9 @@ impl Survey<'_> {
             capacity
                 .notes
                 .extend(notes::empty_labels(&source.objects.nodes));
+            if source.gaps.has_guessed_nodes {
+                capacity.zones.clear();
+            }
             // The capacity is then unusable only because of the files.
             if source.gaps.no_nodes {
                 capacity.reason = Some(ReasonName::IncompleteInput.as_str().into());

@@ -215,6 +215,10 @@ impl ZonePods {
         zones
     }
 
+    pub(super) fn any_pod(&self) -> Option<PodId> {
+        self.pods.first().copied()
+    }
+
     pub(super) fn counts(zones: &[Self]) -> BTreeMap<Arc<str>, usize> {
         let counts = zones.iter().map(|it| (it.name.clone(), it.pods.len()));
         counts.collect()

@@ -29,6 +29,8 @@ use crate::input::survey::Survey;
 pub(crate) struct PeakLoad {
     /// That of the average pod.
     pub mean: f64,
+    /// The same without the guess that the pods have one thread.
+    pub mean_with_threads: f64,
     /// That of the busiest pod, unless hints explain its load.
     pub busiest: f64,
     /// The one of these two figures that stands for every pod under `PreferSameZone`.
@@ -123,6 +125,7 @@ impl PeakLoad {
         });
         Ok(Self {
             mean: fullness.mean + unready,
+            mean_with_threads: with_threads.mean + with_threads.unready,
             busiest: busiest + unready,
             counted: counted + unready,
             unready,

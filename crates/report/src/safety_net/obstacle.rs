@@ -10,6 +10,7 @@ use super::placement;
 use crate::trials::command::annotate;
 use crate::trials::dry_run::DryRun;
 
+pub(super) const NOT_INSTALLED: &str = "NotInstalled";
 pub(super) const RESETS: &str = "Resets";
 
 /// The cause and the remedy are lowercase clauses.
@@ -102,7 +103,7 @@ impl NetObstacle {
         let (name, cause, remedy) = match health {
             Health::Assumed | Health::Running | Health::Unknown => return None,
             Health::NotInstalled => (
-                "NotInstalled",
+                NOT_INSTALLED,
                 "no installation was found",
                 "install zonewise, or pass the --zonewise-selector that finds it",
             ),

@@ -58,6 +58,8 @@ impl<'a> Gaps<'a> {
             Some(Problem::Malformed)
         } else if run.before.is_empty() && expects_slices {
             Some(Problem::NoSlices)
+        } else if self.has_guessed_nodes && rests_on_nodes(run) {
+            Some(Problem::ForbiddenNodes)
         } else if self.lacks_caller(run) {
             match self.only_namespace {
                 Some(_) => Some(Problem::ForbiddenCaller),
@@ -108,6 +110,12 @@ impl<'a> Gaps<'a> {
     }
 }
 
+/// Stored hints that agree with the decision need no Nodes. Any other result may come from the guess.
+fn rests_on_nodes(run: &DryRun<'_>) -> bool {
+    let is_skipped = matches!(run.overall.reason, Some(Reason::Skipped(_)));
+    run.before != run.after || (run.overall.verdict() == Verdict::Strip && !is_skipped)
+}
+
 /// Whether the decision names the same malformed slice as `warning`. It names only the first one.
 pub(crate) fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool {
     let Some(Reason::UnreadableObject { kind, name, .. }) = &run.overall.reason else {
@@ -119,7 +127,7 @@ pub(crate) fn is_named_by_decision(warning: &Warning, run: &DryRun<'_>) -> bool 
 /// The gap in a few words.
 pub(crate) fn brief(gap: Problem) -> &'static str {
     match gap {
-        Problem::NoNodes => "input lacks Nodes",
+        Problem::NoNodes | Problem::ForbiddenNodes => "input lacks Nodes",
         Problem::OtherVersion => SKIPPED,
         Problem::NoCallerSlices | Problem::ForbiddenCaller => {
             "input lacks a caller's EndpointSlices"
@@ -130,7 +138,7 @@ pub(crate) fn brief(gap: Problem) -> &'static str {
 
 pub(crate) fn message(gap: Problem, run: &DryRun<'_>) -> String {
     match gap {
-        Problem::NoNodes => gap.sentence(""),
+        Problem::NoNodes | Problem::ForbiddenNodes => gap.sentence(""),
         Problem::NoSlices | Problem::NoCallerSlices | Problem::ForbiddenCaller => {
             gap.sentence(run.service)
         }

@@ -2,30 +2,15 @@
 
 use zonewise_hints::cluster::records::slice::SliceRecord;
 use zonewise_hints::cluster::store::MeasuredCapacity;
+use zonewise_hints::decide::Decision;
 use zonewise_hints::decide::input::same_zone::is_hinted_elsewhere;
-use zonewise_hints::decide::input::traffic::{PortTraffic, by_port};
+use zonewise_hints::decide::input::traffic::PortTraffic;
 use zonewise_hints::decide::policy::OptInSource;
-use zonewise_hints::decide::{Decision, Snapshot};
 use zonewise_hints::planner::capacity::Measure;
 use zonewise_hints::planner::counts::ROUNDING;
 use zonewise_hints::planner::kube_proxy::Traffic;
 use zonewise_hints::planner::regions::RegionLoad;
 use zonewise_hints::words;
-
-/// Summarizes a Service that gets hints.
-///
-/// `slices` are the Service's slices of one address type, after [`Decision::apply`]. Leave out ignored slices.
-/// `decision` is the decision for any one of `slices`.
-pub fn hinted(snapshot: &Snapshot<'_>, decision: &Decision, slices: &[&SliceRecord]) -> String {
-    if let Some(sentence) = as_kubernetes(decision, slices.iter().copied()) {
-        return sentence;
-    }
-    let mut weights = decision.weights();
-    // The decision may also number zones without capacity.
-    weights.truncate(snapshot.capacity().weights.len());
-    let ports = by_port(snapshot, slices, &weights);
-    summarize(&ports, &weights, snapshot.capacity(), loads)
-}
 
 /// The summary of a `PreferSameZone` Service that follows its load and keeps Kubernetes' hints, which suit no weights.
 pub(crate) fn as_kubernetes<'a>(
@@ -43,7 +28,7 @@ pub(crate) fn as_kubernetes<'a>(
     Some("Each ready endpoint serves its own zone, as with Kubernetes' own hints.".into())
 }
 
-/// Like [`hinted`], for traffic that is already computed. `ending` completes the sentence of each port group.
+/// Summarizes a Service that gets hints. `ending` completes the sentence of each port group.
 pub(crate) fn summarize(
     ports: &[PortTraffic],
     weights: &[u64],

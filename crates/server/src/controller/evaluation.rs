@@ -1,6 +1,5 @@
 //! Evaluates one Service to find its drifted slices: those that differ from the Service's plan.
 
-use std::borrow::Cow;
 use std::collections::HashSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -10,7 +9,6 @@ use zonewise_hints::cluster::records::slice::{AddressType, EndpointRecord, Slice
 use zonewise_hints::cluster::store::{Cluster, MeasuredCapacity, ServiceState};
 use zonewise_hints::decide::input::callers::CallerCounts;
 use zonewise_hints::decide::input::same_zone::has_kubernetes_hints;
-use zonewise_hints::decide::input::siblings::is_ignored;
 use zonewise_hints::decide::policy::PlanParams;
 use zonewise_hints::decide::repair::breach::Breach;
 use zonewise_hints::decide::repair::drift::{SliceWrite, sort_writes};
@@ -20,7 +18,6 @@ use zonewise_hints::decide::repair::withdrawal;
 use zonewise_hints::decide::{Decision, Snapshot, Verdict, decide_all};
 use zonewise_hints::planner::reason::Reason;
 use zonewise_hints::settings::{Mode, Settings};
-use zonewise_report::summary;
 
 /// The decisions for a Service, with their inputs.
 #[derive(Debug, Default)]
@@ -213,41 +210,6 @@ pub(crate) fn is_breach_under(
     catch_unwind(AssertUnwindSafe(find)).unwrap_or(false)
 }
 
-/// Summarizes the effect of a Service's hints for one address type, for an Event. The cache may have changed since the
-/// Service was evaluated, so only `decided.is_in_sync` is reused.
-pub(crate) fn summary(
-    cluster: &Cluster,
-    settings: &Settings,
-    service: &str,
-    decided: &AddressTypeDecision,
-) -> String {
-    let snapshot = Snapshot::take(cluster, Some(service));
-    let slices = snapshot
-        .service()
-        .into_iter()
-        .flat_map(|state| state.slices.iter());
-    let mut all: Vec<_> = slices
-        .zip(decide_all(&snapshot, Some(service), settings))
-        .collect();
-    all.retain(|(slice, _)| {
-        slice.address_type == decided.address_type && !is_ignored(slice, settings)
-    });
-    let Some((_, decision)) = all.first() else {
-        return String::new();
-    };
-
-    // Slices that are not in sync are described as they will be once they have the decided hints.
-    let planned = all.iter().map(|(slice, decision)| {
-        if decided.is_in_sync {
-            return Cow::Borrowed(&***slice);
-        }
-        Cow::Owned(decision.apply(slice))
-    });
-    let slices: Vec<Cow<'_, SliceRecord>> = planned.collect();
-    let slices: Vec<&SliceRecord> = slices.iter().map(|slice| &**slice).collect();
-    summary::hinted(&snapshot, decision, &slices)
-}
-
 fn address_types<'a>(slices: impl Iterator<Item = &'a SliceRecord>) -> Vec<AddressType> {
     let mut types = Vec::new();
     for slice in slices {
@@ -338,44 +300,5 @@ impl ServiceEvaluation {
                 }
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use jiff::Timestamp;
-    use zonewise_files::Objects;
-    use zonewise_hints::cluster::store::StoreRules;
-
-    use super::*;
-    use crate::builders::{Build as _, endpoint, node, service, slice};
-
-    #[test]
-    fn a_summary_survives_a_zone_that_appears_after_the_evaluation() {
-        let node = |zone| node(zone, zone, 4);
-        let endpoint =
-            |host: usize| endpoint(format!("10.0.0.{host}")).in_zone(["a", "b", "c"][host % 3]);
-        let mut objects = Objects {
-            nodes: ["a", "b"].map(node).into(),
-            services: vec![service("web").mode("Auto")],
-            slices: vec![slice("web-1", "web", (0..6).map(endpoint))],
-            ..Objects::default()
-        };
-        let mut writer = objects.load(StoreRules::default(), Timestamp::UNIX_EPOCH);
-        let cluster = writer.cluster();
-        let settings = Settings::default();
-        let evaluation = evaluate(&cluster, &settings, "shop/web", &HashSet::new()).unwrap();
-        objects.nodes.push(node("c"));
-        objects.apply(&mut writer, Timestamp::UNIX_EPOCH);
-        let text = summary(
-            &cluster,
-            &settings,
-            "shop/web",
-            &evaluation.address_types[0],
-        );
-        assert!(
-            text.starts_with("6 ready endpoints serve 3 zones"),
-            "{text}"
-        );
     }
 }

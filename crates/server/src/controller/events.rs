@@ -26,6 +26,7 @@
 
 mod journal;
 mod record;
+mod wording;
 
 use std::borrow::Cow;
 use std::convert::Infallible;
@@ -51,6 +52,7 @@ use zonewise_hints::planner::reason::Reason;
 
 use self::journal::{Journal, Transition};
 pub use self::record::CONTROLLER;
+pub(crate) use self::wording::first_hints;
 use crate::change_log::ChangeLog;
 use crate::telemetry::AddMetric as _;
 

@@ -19,7 +19,7 @@ import { card, count, figure, notice, otherStages, share, unmeasured } from "./p
  * @property {number | null} ageSeconds
  * @property {number | null} maxAgeSeconds
  * @property {string | null} [priceSource]
- * @property {number | null} [monthlySavedByZonewise]
+ * @property {number | null} [monthlyProtectionCost]
  * @typedef {object} Demand
  * @property {{name: string, share: number | null, plannedShare: number}[]} zones
  * @property {string} message
@@ -84,12 +84,11 @@ export const cost = (amount) => (isSomething(amount) ? dollars(amount) : "$0");
  * What traffic between zones costs, and what hints save.
  * @param {Traffic} traffic
  * @param {Source | null | undefined} source
- * @param {number | null} [byZonewise] the saving against Kubernetes' own hints
+ * @param {number | null} [protection] what the Services cost on top whose zones borrow pods
  */
-function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...stages } }, source, byZonewise) {
+function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...stages } }, source, protection) {
   if (pricePerGb === 0) return figure(COST, "$0", "Traffic between zones is free.");
   const saved = (withoutHints ?? 0) - (stages.now ?? 0);
-  const isAllOwn = isSomething(saved) && dollars(saved) === dollars(byZonewise);
   const pending = otherStages(stages, cost);
   const label = h("span.labelled",
     h("span", COST), " ",
@@ -98,14 +97,8 @@ function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...st
       upperBound && h("span.badge.quiet", "Estimate")));
   return figure(label, cost(stages.now),
     pending !== "" && h("p", pending),
-    isSomething(saved) && h("p", `Present hints ${saved < 0 ? "add" : "save"} ${dollars(Math.abs(saved))} against no hints${isAllOwn ? ", all of it due to zonewise" : ""}.`),
-    isSomething(byZonewise) && !isAllOwn && h("p", againstKubernetes(byZonewise ?? 0)));
-}
-
-/** @param {number} saved negative if the ceiling costs more than zonewise saves elsewhere */
-function againstKubernetes(saved) {
-  if (saved < 0) return `Kubernetes' own hints would cost ${dollars(-saved)} less, but can overload pods.`;
-  return `zonewise saves ${dollars(saved)} against Kubernetes' own hints.`;
+    isSomething(saved) && h("p", `${cost(withoutHints)} without hints, so they ${saved < 0 ? "add" : "save"} ${dollars(Math.abs(saved))}.`),
+    isSomething(protection) && h("p", `Protection costs ${cost(protection)}, while zones borrow pods.`));
 }
 
 /**
@@ -135,7 +128,7 @@ export function totalCosts({ traffic: source, totals: { traffic } }) {
   if (!traffic) return { figure: unmeasured(COST, "Prometheus has given no bytes for these Services.") };
   const { withoutBytes, partial } = traffic;
   return {
-    figure: costFigure(traffic, source, source.monthlySavedByZonewise),
+    figure: costFigure(traffic, source, source.monthlyProtectionCost),
     basis: basis(traffic, source, [
       withoutBytes > 0 ? `Bytes are missing for ${count(withoutBytes, "Service")}.` : "",
       partial > 0 ? `Some pods of ${count(partial, "Service")} have no bytes.` : "",

@@ -120,7 +120,7 @@ function cell(kind, gains, total) {
 function subtitle(columns, { total, weighedBy }) {
   const hasShares = columns.some((kind) => total[kind]?.dollars == null);
   const sentences = [
-    "Against Kubernetes' own routing.",
+    "zonewise's own part of the saving. A negative figure is the cost of protection.",
     hasShares && `Shares are weighed by ${WEIGHINGS[weighedBy]}.`,
     columns.includes("uncounted") && "A gain counts once half of a Service's pods have been replaced.",
     REMEDIES.some((kind) => columns.includes(kind)) && "Each remedy has the most that it would add.",

@@ -31,6 +31,7 @@ pub(super) fn show(out: &mut impl Write, input: &Input) -> io::Result<()> {
     let text = "For your own cluster, start with `zonewise recommend`. For the sample before the \
                 installation, and before the pod is lost, it says:";
     render::wrapped(out, render::BOLD, text)?;
-    recommend::report::print_rows(out, &recommendation, false)?;
-    recommend::report::print_totals(out, &recommendation, None)
+    recommend::comparison::print(out, &recommendation, false)?;
+    writeln!(out)?;
+    recommend::report::print_rows(out, &recommendation, false)
 }

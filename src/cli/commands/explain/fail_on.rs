@@ -17,6 +17,7 @@ use zonewise_report::{
 };
 
 pub(super) use self::loads::Loads;
+use super::events::Events;
 use crate::cli::reading::invalid::Mistake;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
@@ -99,6 +100,8 @@ impl FailOn {
 pub(super) struct Basis {
     /// The leader's timelines, by `namespace/name`.
     pub timelines: BTreeMap<String, TimelineReport>,
+    /// Those of the named Services.
+    pub events: Events,
     /// `None` for a cluster that was read in full.
     pub input: Option<InputReport>,
     /// Whether samples of the pods' load were read.

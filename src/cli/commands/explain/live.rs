@@ -17,7 +17,7 @@ use zonewise_report::{
 
 use super::fail_on::{Basis, FailOn, Loads};
 use super::services::{self, ServiceArgs};
-use super::{ExplainArgs, ExplainOutput, needed_help};
+use super::{ExplainArgs, ExplainOutput, events, needed_help};
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::support::{Failure, warn};
 use crate::replicas::live::LiveReplica;
@@ -65,6 +65,9 @@ pub(super) async fn explain(args: &ExplainArgs) -> Result<(), Failure> {
         ..Basis::default()
     };
     prepare_gate(args, &replica, &filter, &mut basis).await?;
+    if args.services.selection.has_names() {
+        basis.events = events::read(&connection.client, &known).await;
+    }
     let explained = show(args, replica, &detection, &filter, &if_empty, basis).await;
     // Scripts take an empty standard output of `--problems` to mean that all is well.
     if let Some(note) = note

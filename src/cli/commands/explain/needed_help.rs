@@ -10,9 +10,15 @@ pub(super) fn empty_message(load: Option<&LoadSummary>, pod: &str) -> Result<Str
     let Some(count) = load.and_then(|load| load.needed_help.as_ref()) else {
         return Err(Failure::usage(unknown(load, pod)));
     };
-    Ok(format!(
+    let message = format!(
         "no selected Service had busy pods or a rescue {}",
         period(count)
+    );
+    if count.whole_day {
+        return Ok(message);
+    }
+    Ok(format!(
+        "{message}; for earlier times, zonewise explain NAMESPACE/NAME shows a Service's Events"
     ))
 }
 

@@ -16,7 +16,7 @@ use zonewise_report::{
 use super::fail_on::{self, Basis};
 use super::rewrites::warn_of_limit;
 use super::services::cut;
-use super::{ExplainArgs, ExplainOutput, long_form, timeline};
+use super::{ExplainArgs, ExplainOutput, events, long_form, timeline};
 use crate::cli::flags::connect::warn_about_commands;
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::reading::view::input::InputReport;
@@ -111,7 +111,9 @@ impl ExplainArgs {
         print(&mut anstream::stdout().lock()).or_else(ignore_closed_pipe)?;
         warn_of_limit(basis.stored_rewrites, listed.clone());
         // Scripts take an empty standard output to mean that no Service is listed.
-        if !report.services.is_empty() && !filter.problems && !self.needed_help {
+        let is_plain_list = !report.services.is_empty() && !filter.problems && !self.needed_help;
+        // `recommend` needs the Nodes.
+        if is_plain_list && !report.capacity.is_guessed() {
             let printed = self.point_to_recommend(&mut anstream::stdout(), &[]);
             printed.or_else(ignore_closed_pipe)?;
         }
@@ -188,13 +190,14 @@ impl ExplainArgs {
         for (service, timeline) in &basis.timelines {
             timeline::timeline(out, service, timeline)?;
         }
+        events::print(out, &basis.events)?;
         self.print_bytes(out, &report.totals, basis)?;
         if basis.bytes.as_ref().is_some_and(ByteStatus::has_bytes) {
             render::without_bytes(out, &report.services)?;
         }
         let pending = report.services.iter().filter(|it| may_get_action(it));
         let pending: BTreeSet<String> = pending.map(|it| it.row.key()).collect();
-        if pending.is_empty() {
+        if report.capacity.is_guessed() || pending.is_empty() {
             return Ok(());
         }
         let mut named = Vec::new();
@@ -254,6 +257,8 @@ fn print_data(
         traffic: Option<&'a ByteStatus>,
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         timelines: &'a BTreeMap<String, TimelineReport>,
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        events: &'a events::Events,
         #[serde(rename = "safetyNetPreview", skip_serializing_if = "Option::is_none")]
         preview: Option<&'a NetPreview>,
     }
@@ -262,6 +267,7 @@ fn print_data(
         input: basis.input.as_ref(),
         traffic: basis.bytes.as_ref(),
         timelines: &basis.timelines,
+        events: &basis.events,
         preview: basis.preview.as_ref(),
     };
     let out = &mut anstream::stdout().lock();

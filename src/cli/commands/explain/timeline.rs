@@ -26,12 +26,8 @@ pub(super) fn timeline(
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
     if timeline.changes.is_empty() {
-        paragraph(
-            out,
-            DIM,
-            Indent::BLOCK,
-            "The load loop has changed nothing.",
-        )?;
+        let text = "This leader has changed nothing since then. It knows nothing of earlier times.";
+        paragraph(out, DIM, Indent::BLOCK, text)?;
     }
     for change in timeline.changes.iter().rev() {
         let style = if change.help { YELLOW } else { PLAIN };

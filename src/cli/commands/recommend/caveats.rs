@@ -83,6 +83,7 @@ pub(super) fn all(answer: &Answer) -> Vec<String> {
     let names = |is_affected| names(&answer.recommendation, is_affected);
     let mut caveats = of_installation(answer);
     caveats.extend(deciding(answer));
+    caveats.extend(of_statements(&answer.recommendation));
     if names(|it| it.needs_safe_start).is_some() {
         caveats.extend(of_version(&answer.view).map(str::to_owned));
     }
@@ -180,8 +181,12 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         &view.surveyor.peaks,
         names(ServiceAction::lacks_history),
     ));
-    caveats.extend(of_threads(recommendation));
-    caveats.extend(of_threshold(recommendation));
+    if recommendation.services.iter().any(|it| it.raises_threshold) {
+        caveats.push(format!(
+            "Under Overlap, a pod needs a quarter of headroom in whatever limits it, CPU or not, \
+             unless you lower {OVERLOAD_THRESHOLD}."
+        ));
+    }
     if let Some(names) = names(ServiceAction::assumes_capacity) {
         caveats.push(format!(
             "No CPU limit, so the headroom is a guess: {names}."
@@ -207,6 +212,12 @@ pub(super) fn deciding(answer: &Answer) -> Vec<String> {
         ));
     }
     caveats
+}
+
+/// The settings that would save more, and that only a Service's owner can judge.
+pub(super) fn of_statements(recommendation: &Recommendation) -> impl Iterator<Item = String> {
+    let all = [of_threads(recommendation), of_threshold(recommendation)];
+    all.into_iter().flatten()
 }
 
 /// The guess of one thread, and what the statement that lifts it would add if that is much.
@@ -236,16 +247,8 @@ fn of_threads(recommendation: &Recommendation) -> Option<String> {
     ))
 }
 
-/// The headroom that the raised threshold needs, and what a higher one would add.
-fn of_threshold(recommendation: &Recommendation) -> Vec<String> {
-    let mut caveats = Vec::new();
-    if recommendation.services.iter().any(|it| it.raises_threshold) {
-        caveats.push(format!(
-            "Under Overlap, a pod needs a quarter of headroom in whatever limits it, CPU or not, \
-             unless you lower {OVERLOAD_THRESHOLD}."
-        ));
-    }
-
+/// What a higher threshold would add.
+fn of_threshold(recommendation: &Recommendation) -> Option<String> {
     let gains = recommendation.services.iter().filter_map(|service| {
         let gain = service.threshold_gain?;
         let mut added = format!("{:.0} points in zone", 100.0 * gain.in_zone);
@@ -256,14 +259,14 @@ fn of_threshold(recommendation: &Recommendation) -> Vec<String> {
         Some(format!("{threshold} on {} adds {added}", service.key()))
     });
     let gains: Vec<String> = gains.collect();
-    if !gains.is_empty() {
-        caveats.push(format!(
-            "If the pods can take that much above the average, a higher {OVERLOAD_THRESHOLD} saves \
-             more: {}.",
-            words::short_list(&gains)
-        ));
+    if gains.is_empty() {
+        return None;
     }
-    caveats
+    Some(format!(
+        "If the pods can take that much above the average, a higher {OVERLOAD_THRESHOLD} saves \
+         more: {}.",
+        words::short_list(&gains)
+    ))
 }
 
 /// A misspelt annotation has no effect, so an action can go against what its author wants.

@@ -14,9 +14,9 @@ use crate::cli::render;
 use crate::cli::support::shell_line;
 
 /// A sentence for each reason why Namespaces get no annotation.
-pub(super) fn why_not_annotated(all: &[WithoutAnnotation]) -> String {
+pub(super) fn why_not_annotated(all: &[&WithoutAnnotation]) -> String {
     let mut groups: BTreeMap<_, Vec<&WithoutAnnotation>> = BTreeMap::new();
-    for namespace in all {
+    for &namespace in all {
         let key = (namespace.reason, namespace.service.is_some());
         groups.entry(key).or_default().push(namespace);
     }
@@ -71,13 +71,13 @@ pub(super) fn command(opt_in: &NamespaceOptIn, invocation: &Invocation) -> Strin
 }
 
 /// What the Services that inherit Overlap have reached.
-pub(super) fn progress(state: &InheritedOverlap) -> String {
+pub(super) fn progress(state: &InheritedOverlap, in_full: bool) -> String {
     let all = count(state.hinted + state.skipped.len(), "Service");
     let mut text = format!("The inherited Overlap hints {} of {all}", state.hinted);
     if state.starting > 0 {
         text = format!("{text} ({} still starting)", state.starting);
     }
-    if !state.skipped.is_empty() {
+    if in_full && !state.skipped.is_empty() {
         text = format!("{text}, and skips {}", by_reason(&state.skipped));
     }
     format!("{text}.")

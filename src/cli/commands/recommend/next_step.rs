@@ -7,7 +7,7 @@ use zonewise_hints::decide::Snapshot;
 use zonewise_hints::decide::policy::Cover;
 use zonewise_hints::words;
 use zonewise_load::Health;
-use zonewise_report::WhyNoAction;
+use zonewise_report::{WhyNoAction, WhyNoAnnotation};
 
 use super::{Answer, caveats, namespaces, risk_of_applying};
 use crate::cli::flags::repeat::unused_file;
@@ -22,14 +22,18 @@ struct Step {
 }
 
 impl Answer {
-    pub(super) fn print_next_step(&self, out: &mut impl Write) -> io::Result<()> {
+    pub(super) fn print_next_step(&self, out: &mut impl Write, in_full: bool) -> io::Result<()> {
         writeln!(out)?;
         let faults = caveats::of_installation(self);
         for fault in &faults {
             render::wrapped(out, render::RED, &format!("Mend this first: {fault}"))?;
         }
         if let Some(inherited) = &self.recommendation.inherited_overlap {
-            render::wrapped(out, render::PLAIN, &namespaces::progress(inherited))?;
+            render::wrapped(
+                out,
+                render::PLAIN,
+                &namespaces::progress(inherited, in_full),
+            )?;
         }
         if faults.is_empty() {
             render::wrapped(out, render::PLAIN, &self.state())?;
@@ -46,7 +50,15 @@ impl Answer {
             let text = format!("The safety net can't protect {names}. The full reason says why.");
             render::wrapped(out, render::BOLD, &text)?;
         }
-        let declined = namespaces::why_not_annotated(&self.recommendation.without_annotation);
+        let mut declined = self
+            .recommendation
+            .without_annotation
+            .iter()
+            .collect::<Vec<_>>();
+        if !in_full {
+            declined.retain(|it| it.reason != WhyNoAnnotation::HasSetting);
+        }
+        let declined = namespaces::why_not_annotated(&declined);
         render::wrapped(out, render::PLAIN, &declined)?;
         self.install(out)?;
 
@@ -89,9 +101,8 @@ impl Answer {
             && let Some(script) = self.apply()
         {
             let text = format!(
-                "Then set the own setting of {}, with -o kustomize, -o values, or a script with \
-                 its undo:",
-                words::count(own.len(), "Service")
+                "Then change {}, with -o kustomize, -o values or this script:",
+                words::count(own.len(), "more Service")
             );
             steps.push(Step { text, ..script });
         }

@@ -8,14 +8,17 @@ use zonewise_client::docs::doc_url;
 use zonewise_hints::picks::Weighing;
 use zonewise_hints::words;
 use zonewise_report::{
-    Action, Recommendation, ServiceAction, StepTotals, Steps, WhyNoAction, is_much_more,
+    Action, GainKind, Recommendation, ServiceAction, StepTotals, Steps, WhyNoAction, is_much_more,
 };
 
 use crate::cli::reading::view::bytes::ByteStatus;
 use crate::cli::render::{self, Cell, Column, Indent, Overflow, Table};
 
-/// The changes that the table shows, unless it is wide.
-const MAX_CHANGES: usize = 20;
+/// The rows of the table, unless it is wide. The whole report must fit a screen.
+const MAX_ROWS: usize = 6;
+
+/// Of those, the rows for changes, if there are as many reasons as would fill the others.
+const MAX_CHANGES: usize = 4;
 
 /// One Service that changes, or all that stay as they are for one reason.
 struct Row {
@@ -46,22 +49,38 @@ pub(in crate::cli) fn print_rows(
     );
     render::wrapped(out, render::BOLD, &title)?;
 
-    let limit = if is_wide { usize::MAX } else { MAX_CHANGES };
-    let (shown, hidden) = changed.split_at(changed.len().min(limit));
+    let mut reasons = Group::by_reason(recommendation);
+    let mut limit = usize::MAX;
+    if !is_wide {
+        limit = MAX_CHANGES.max(MAX_ROWS.saturating_sub(reasons.len()));
+    }
+    let actions: BTreeSet<Action> = changed.iter().map(|it| it.action).collect();
+    let hidden = overflow(&mut changed, limit);
     let has_annotation = recommendation.namespace_opt_in.is_some();
-    let mut rows: Vec<Row> = shown
+    let mut rows: Vec<Row> = changed
         .iter()
         .map(|it| Row::of_change(it, has_annotation))
         .collect();
     if !hidden.is_empty() {
         let name = format!("{} more", hidden.len());
-        rows.push(Group(hidden.to_vec()).row(name, "-o wide shows these changes".into()));
+        rows.push(Group(hidden).row(name, "see -o wide".into()));
     }
-    rows.extend(
-        Group::by_reason(recommendation)
-            .iter()
-            .map(Group::unchanged),
-    );
+
+    if !is_wide {
+        limit = MAX_ROWS - rows.len();
+    }
+    let others = overflow(&mut reasons, limit).into_iter();
+    let others: Vec<_> = others.flat_map(|it| it.0).collect();
+    for group in &reasons {
+        // The list of things to do has this remedy, with its saving.
+        let savings = &recommendation.savings;
+        let is_to_do = savings.counts(GainKind::ConnectionAge, &group.0[0].key());
+        rows.push(group.unchanged(is_wide || !is_to_do));
+    }
+    if !others.is_empty() {
+        let name = format!("{} others", others.len());
+        rows.push(Group(others).row(name, "none; see -o wide".into()));
+    }
 
     let names = Column::left("NAMESPACE/NAME").overflow(Overflow::OwnLine);
     let mut table = Table::of(&rows).with(names, |it| it.name.clone());
@@ -81,9 +100,19 @@ pub(in crate::cli) fn print_rows(
         })
         .print(out, render::width())?;
 
-    let actions: BTreeSet<Action> = changed.iter().map(|it| it.action).collect();
+    if !is_wide {
+        return Ok(());
+    }
     let legend: Vec<_> = actions.into_iter().map(meaning).collect();
     render::wrapped(out, render::DIM, &legend.join(" "))
+}
+
+/// Takes the items that must share the last of so many `rows`.
+fn overflow<T>(items: &mut Vec<T>, rows: usize) -> Vec<T> {
+    if items.len() <= rows {
+        return Vec::new();
+    }
+    items.split_off(rows - 1)
 }
 
 impl Row {
@@ -130,7 +159,7 @@ fn meaning(action: Action) -> &'static str {
     }
 }
 
-fn dollars(amount: Option<f64>) -> String {
+pub(super) fn dollars(amount: Option<f64>) -> String {
     match amount {
         None => "-".to_owned(),
         Some(_) => render::amount(amount).unwrap_or_else(|| "$0".to_owned()),
@@ -214,14 +243,15 @@ impl<'a> Group<'a> {
     }
 
     /// Such a row saves something while zonewise is at work on an earlier change.
-    fn unchanged(&self) -> Row {
+    fn unchanged(&self, shows_remedy: bool) -> Row {
         let largest = self.0[0];
         let name = match self.0.len() {
             1 => largest.key(),
             services => format!("{services}, such as {}", largest.key()),
         };
         let mut text = format!("none: {}", reason(largest));
-        if let Some(remedy) = largest.remedy
+        if shows_remedy
+            && let Some(remedy) = largest.remedy
             && self.0.iter().all(|it| it.remedy == Some(remedy))
         {
             text = format!("{text}; could help: {remedy}");
@@ -238,23 +268,17 @@ fn reason(service: &ServiceAction) -> &str {
     }
 }
 
-pub(in crate::cli) fn print_totals(
+/// For named Services, whose report has no comparison.
+pub(super) fn print_totals(
     out: &mut impl Write,
     recommendation: &Recommendation,
-    bytes: Option<&ByteStatus>,
 ) -> io::Result<()> {
-    writeln!(out)?;
     let totals = &recommendation.totals;
     let Some(in_zone) = totals.in_zone else {
-        let text =
-            "There is no total, because the selected Services can't use hints, or lack data.";
-        return render::wrapped(out, render::BOLD, text);
+        return Ok(());
     };
-    let changes = if recommendation.has_changes() {
-        "these changes"
-    } else {
-        "the earlier changes"
-    };
+    writeln!(out)?;
+    let changes = changes(recommendation);
     let [now, end] = [in_zone.now, in_zone.end].map(|it| words::share(Some(it)));
     let mut label = "Traffic in zone".to_owned();
     if let Some(weights) = render::stand_in(totals.basis) {
@@ -271,30 +295,65 @@ pub(in crate::cli) fn print_totals(
         format!("{label}: {now} now, up to {end} with {changes}.")
     };
     render::wrapped(out, render::BOLD, &text)?;
-    render::unweighed(out, totals.basis)?;
-    // Counters can miss half of the bytes, so dollars from them are no bound.
-    let saves = match totals.estimated_at {
-        Some(_) => format!("{changes} save about"),
-        None => format!("{changes} save up to"),
-    };
     if let Some(cost) = totals.monthly_cost
         && totals.basis.weighed_by == Weighing::Bytes
     {
-        let text = format!("Cost a month: {}.", cost_and_saving(cost, &saves));
+        let text = format!("Cost a month: {}.", cost_and_saving(cost, recommendation));
         render::wrapped(out, render::BOLD, &text)?;
     }
+    if now != end {
+        let text = "Traffic moves only as clients renew their connections.";
+        render::wrapped(out, render::DIM, text)?;
+    }
+    Ok(())
+}
+
+/// Prints what the totals leave out, and what they assume.
+pub(super) fn print_basis(
+    out: &mut impl Write,
+    recommendation: &Recommendation,
+    bytes: Option<&ByteStatus>,
+    in_full: bool,
+) -> io::Result<()> {
+    let totals = &recommendation.totals;
+    if totals.in_zone.is_none() {
+        let text =
+            "There is no total, because the selected Services can't use hints, or lack data.";
+        return render::wrapped(out, render::BOLD, text);
+    }
+    render::unweighed(out, totals.basis)?;
     if let (Some(cost), Some(upper)) = (totals.monthly_cost, totals.upper_monthly_cost)
         && let Some(bytes) = bytes
         && (is_much_more(upper.now, cost.now)
             || is_much_more(upper.now - upper.end, cost.now - cost.end))
     {
         let names = recommendation.names(|it| it.has_upper_estimate);
-        bytes.print_upper_estimate(out, &cost_and_saving(upper, &saves), &names)?;
+        bytes.print_upper_estimate(out, &cost_and_saving(upper, recommendation), &names)?;
     }
-    render::wrapped(out, render::DIM, &assumptions(totals, now != end))
+    let text = match totals.estimated_at {
+        _ if in_full => assumptions(totals),
+        Some(price) => {
+            format!("The dollars are an estimate, at ${price} a GB. -o wide says what it assumes.")
+        }
+        None => String::new(),
+    };
+    render::wrapped(out, render::DIM, &text)
 }
 
-fn cost_and_saving(cost: Steps, saves: &str) -> String {
+fn changes(recommendation: &Recommendation) -> &'static str {
+    if recommendation.has_changes() {
+        return "these changes";
+    }
+    "the earlier changes"
+}
+
+fn cost_and_saving(cost: Steps, recommendation: &Recommendation) -> String {
+    let changes = changes(recommendation);
+    // Counters can miss half of the bytes, so dollars from them are no bound.
+    let saves = match recommendation.totals.estimated_at {
+        Some(_) => format!("{changes} save about"),
+        None => format!("{changes} save up to"),
+    };
     let now = dollars(Some(cost.now));
     match render::amount(Some(cost.now - cost.end)) {
         Some(saving) if cost.end < cost.now => format!("{now} now; {saves} {saving}"),
@@ -308,7 +367,7 @@ fn worsening(now: &str, end: &str) -> String {
     format!("{now} now, and {end} once all hints and changes are in place")
 }
 
-fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
+fn assumptions(totals: &StepTotals) -> String {
     let basis = match (totals.basis.weighed_by, totals.estimated_at) {
         (Weighing::Bytes, Some(price)) => format!(
             "The bytes are estimated from the pods' counters, at ${price} a GB. A row can be far \
@@ -322,11 +381,7 @@ fn assumptions(totals: &StepTotals, has_forecast: bool) -> String {
     if totals.knows_some_clients {
         text.push_str(", except where zonewise has measured them");
     }
-    text.push('.');
-    if has_forecast {
-        text.push_str(" Traffic moves only as clients renew their connections.");
-    }
-    text
+    text + "."
 }
 
 pub(super) fn print_caveats(out: &mut impl Write, caveats: &[String]) -> io::Result<()> {

@@ -1,124 +1,128 @@
-//! Prints what zonewise has saved in each Namespace, and what more work would save.
+//! Prints what the present hints save against no hints, and zonewise's part in that.
 
 use std::io::{self, Write};
 
 use zonewise_hints::words;
 use zonewise_load::Health;
-use zonewise_report::{Gain, Gains};
+use zonewise_report::{Gain, Gains, SavingReport};
 
 use super::Answer;
+use super::comparison::differ;
 use crate::cli::render::{self, Column, Overflow, Table};
-
-/// The Namespaces that the table shows, unless it is wide.
-const MAX_NAMESPACES: usize = 10;
 
 type Figure = fn(&Gains) -> Gain;
 
-/// Each remedy with its heading, and its words in a sentence.
-const REMEDIES: [(&str, &str, Figure); 3] = [
-    ("+AGE LIMIT", "a limit on the age of connections", |it| {
-        it.connection_age
-    }),
-    ("+DATA PLANE", "a setting for the data plane", |it| {
-        it.data_plane
-    }),
-    ("+PODS", "more pods", |it| it.more_pods),
+const COLUMNS: [(&str, Figure); 6] = [
+    ("SAVED", |it| it.past.unwrap_or_default()),
+    ("SAVES NOW", |it| it.now),
+    ("NOT COUNTED", |it| it.uncounted),
+    ("+AGE LIMIT", |it| it.connection_age),
+    ("+DATA PLANE", |it| it.data_plane),
+    ("+PODS", |it| it.more_pods),
 ];
 
 pub(super) fn print(out: &mut impl Write, answer: &Answer, is_wide: bool) -> io::Result<()> {
     let report = &answer.recommendation.savings;
-    let total = &report.total;
-    let any = |figure: Figure| {
-        report
-            .namespaces
-            .iter()
-            .any(|it| figure(&it.gains).is_any())
-    };
+    let comparison = &answer.recommendation.comparison;
     let stand_in = render::stand_in(report.basis);
     let rate = |gain| rate(gain, stand_in);
-    let mut columns: Vec<(&str, Figure)> = Vec::new();
-    let mut sentences = Vec::new();
 
-    if let Some((past, seconds)) = total.past.zip(report.past_seconds) {
-        columns.push(("SAVED", |it| it.past.unwrap_or_default()));
-        let amount = cell(past, past);
-        let saved = match (past.dollars, stand_in) {
-            (Some(_), _) => format!("saved {amount}"),
-            (None, Some(weights)) => format!("kept {amount} more in zone ({weights})"),
-            (None, None) => format!("kept {amount} more of the traffic in zone"),
+    let mut sentences = Vec::new();
+    let (unhinted, today) = (&comparison.without_hints, &comparison.today);
+    if differ(unhinted, today) {
+        let costs = unhinted.monthly_cost.zip(today.monthly_cost);
+        let saving = Gain {
+            in_zone: today.in_zone - unhinted.in_zone,
+            dollars: costs.map(|(unhinted, today)| unhinted - today),
         };
-        sentences.push(format!(
-            "Against Kubernetes' own routing, zonewise has {saved} in {}.",
-            period(seconds)
-        ));
+        let amount = cell(saving, saving);
+        sentences.push(match saving.dollars {
+            Some(_) => format!("Today's hints save {amount} a month."),
+            None => format!("Today's hints keep {amount} more in zone."),
+        });
     }
-    if any(|it| it.now) {
-        columns.push(("SAVES NOW", |it| it.now));
-        let subject = if sentences.is_empty() {
-            "Against Kubernetes' own routing, zonewise"
-        } else {
-            "It"
-        };
-        sentences.push(format!("{subject} now saves {}.", rate(total.now)));
-    }
-    if any(|it| it.uncounted) {
-        columns.push(("NOT COUNTED", |it| it.uncounted));
+    if report.total.uncounted.is_any() {
         sentences.push(format!(
             "A saving of {} is planned, not yet counted. {}",
-            rate(total.uncounted),
+            rate(report.total.uncounted),
             render::WHEN_COUNTED
         ));
     }
-    let mut remedies = Vec::new();
-    for (heading, work, figure) in REMEDIES {
-        if any(figure) {
-            columns.push((heading, figure));
-            remedies.push(format!("{} with {work}", rate(figure(total))));
-        }
-    }
-    if !remedies.is_empty() {
-        sentences.push(format!("More work saves up to {}.", remedies.join("; ")));
-    }
-
-    let note = note(answer, any(|it| it.now));
-    if sentences.is_empty() && note.is_empty() {
-        return Ok(());
-    }
-    writeln!(out)?;
+    sentences.extend(about_past(report, stand_in));
     render::wrapped(out, render::BOLD, &sentences.join(" "))?;
-    // The sentences have all figures of a single Namespace.
-    if report.namespaces.len() > 1 {
-        let limit = if is_wide { usize::MAX } else { MAX_NAMESPACES };
-        let (shown, hidden) = report
+
+    if !comparison.protected.is_empty() {
+        let text = format!(
+            "Protection costs {}: zones borrow pods in {}.",
+            rate(comparison.protection_cost),
+            words::short_list(&comparison.protected)
+        );
+        render::wrapped(out, render::PLAIN, &text)?;
+    }
+    if is_wide && !report.namespaces.is_empty() {
+        print_namespaces(out, report)?;
+    }
+    render::wrapped(out, render::DIM, &note(answer, is_wide))
+}
+
+/// The metrics have only zonewise's own part, from which the cost of protection is taken.
+fn about_past(report: &SavingReport, stand_in: Option<&str>) -> Option<String> {
+    let (past, seconds) = report.total.past.zip(report.past_seconds)?;
+    let size = Gain {
+        in_zone: past.in_zone.abs(),
+        dollars: past.dollars.map(f64::abs),
+    };
+    let amount = cell(size, size);
+    let is_cost = past.dollars.unwrap_or(past.in_zone) < 0.0;
+    let result = match (past.dollars, stand_in) {
+        (Some(_), _) if is_cost => format!("Protection has cost {amount}"),
+        (None, _) if is_cost => format!("Protection has kept {amount} less in zone"),
+        (Some(_), _) => format!("zonewise itself has saved {amount}"),
+        (None, Some(weights)) => {
+            format!("zonewise itself has kept {amount} more in zone ({weights})")
+        }
+        (None, None) => format!("zonewise itself has kept {amount} more of the traffic in zone"),
+    };
+    Some(format!("{result} in {}.", period(seconds)))
+}
+
+fn print_namespaces(out: &mut impl Write, report: &SavingReport) -> io::Result<()> {
+    writeln!(out)?;
+    let title = "zonewise's own part of the saving, less the cost of protection:";
+    render::wrapped(out, render::PLAIN, title)?;
+    let names = Column::left("NAMESPACE").overflow(Overflow::OwnLine);
+    let mut table = Table::of(&report.namespaces).with(names, |it| words::printable(&it.namespace));
+    for (heading, figure) in COLUMNS {
+        if report
             .namespaces
-            .split_at(report.namespaces.len().min(limit));
-        let names = Column::left("NAMESPACE").overflow(Overflow::OwnLine);
-        let mut table = Table::of(shown).with(names, |it| words::printable(&it.namespace));
-        for (heading, figure) in columns {
+            .iter()
+            .any(|it| figure(&it.gains).is_any())
+        {
             table = table.with(Column::right(heading), |it| {
-                cell(figure(&it.gains), figure(total))
+                cell(figure(&it.gains), figure(&report.total))
             });
         }
-        table.print(out, render::width())?;
-        if !hidden.is_empty() {
-            let more = words::count(hidden.len(), "more Namespace");
-            render::wrapped(out, render::DIM, &format!("-o wide shows {more}."))?;
-        }
     }
-    render::wrapped(out, render::DIM, &note)
+    table.print(out, render::width())
 }
 
 /// What the sum of the past rests on, or why there is none.
-fn note(answer: &Answer, saves_now: bool) -> String {
+fn note(answer: &Answer, is_wide: bool) -> String {
     let report = &answer.recommendation.savings;
-    if answer.view.surveyor.installation.health == Health::NotInstalled && !saves_now {
+    let saves_now = report.namespaces.iter().any(|it| it.gains.now.is_any());
+    let may_be_installed = match answer.view.surveyor.installation.health {
+        Health::NotInstalled => false,
+        Health::Assumed => is_wide,
+        _ => true,
+    };
+    if !may_be_installed && !saves_now {
         return String::new();
     }
     if let Some(problem) = &answer.past_problem {
         format!("The past saving is unknown: {problem}.")
-    } else if report.past_by_present_bytes {
+    } else if is_wide && report.past_by_present_bytes {
         "The present bytes price the past, except where zonewise had prometheus.url.".into()
-    } else if saves_now && report.past_seconds.is_none() {
+    } else if is_wide && saves_now && report.past_seconds.is_none() {
         "--prometheus-url adds the sum for the last 30 days.".into()
     } else {
         String::new()
@@ -126,7 +130,7 @@ fn note(answer: &Answer, saves_now: bool) -> String {
 }
 
 /// In dollars if the `total` of the column has them, and else as a share.
-fn cell(gain: Gain, total: Gain) -> String {
+pub(super) fn cell(gain: Gain, total: Gain) -> String {
     if total.dollars.is_some() {
         return render::amount(gain.dollars).unwrap_or_else(|| "$0".to_owned());
     }

@@ -93,7 +93,7 @@ enum Baseline {
     /// The in-zone share of each Service that Kubernetes would hint.
     Shares(HashMap<Arc<str>, f64>),
     /// A replica reports only the sum over all of its Services with a cost.
-    Sum { services: usize, saved: f64 },
+    Sum { services: usize, savings: Savings },
 }
 
 impl ByteStatus {
@@ -104,12 +104,12 @@ impl ByteStatus {
         if summary.state == TrafficState::Partial {
             warnings.extend(summary.problem.clone());
         }
-        let baseline = match (totals.traffic, summary.savings.monthly_saved_by_zonewise) {
-            (Some(all), Some(saved)) => Baseline::Sum {
+        let baseline = match totals.traffic {
+            Some(all) => Baseline::Sum {
                 services: all.services,
-                saved,
+                savings: summary.savings,
             },
-            _ => Baseline::Unknown,
+            None => Baseline::Unknown,
         };
         Self {
             state: summary.state,
@@ -139,16 +139,14 @@ impl ByteStatus {
         let is_too_high = rows.clone().any(|row| row.ignored_hints_caveat().is_some());
         // The row of a twin or of a mesh has the costs of its hints, but saves nothing.
         let rows = rows.filter(|row| row.may_bypass_hints() || bypass_caveat(row).is_none());
-        let mut savings = Savings::of(rows.map(|row| (row, kubernetes_share(row))));
-        savings.monthly_saved_by_zonewise = match self.baseline {
-            Baseline::Shares(_) => savings.monthly_saved_by_zonewise,
+        self.savings = Some(match self.baseline {
+            Baseline::Shares(_) => Savings::of(rows.map(|row| (row, kubernetes_share(row)))),
             // A replica's sum can't be split, so it applies only if the list has all of its Services.
-            Baseline::Sum { services, saved } if services == listed.services && !is_too_high => {
-                Some(saved)
+            Baseline::Sum { services, savings } if services == listed.services && !is_too_high => {
+                savings
             }
-            Baseline::Sum { .. } | Baseline::Unknown => None,
-        };
-        self.savings = Some(savings);
+            Baseline::Sum { .. } | Baseline::Unknown => Savings::default(),
+        });
     }
 
     fn add_upper_estimates<'a>(&mut self, rows: impl Iterator<Item = &'a ServiceRow>) {

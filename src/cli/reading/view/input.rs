@@ -60,7 +60,7 @@ impl InputReport {
             crate::cli::support::warn(warning);
         }
         Some(Self {
-            complete: !refusals.lacks_namespace,
+            complete: !refusals.lacks_namespace && !refusals.hides_nodes(),
             warnings,
             has_unread_object: refusals.lacks_namespace,
             ..Self::default()

@@ -19,6 +19,7 @@ use zonewise_hints::planner::capacity::ZONE_LABEL;
 use super::Request;
 use super::refusals::Refusals;
 use super::releases::{MetadataOnly, Releases};
+use super::zones::SeenZones;
 use crate::cli::flags::connect::{ApiConnection, list_failure};
 use crate::cli::reading::invalid;
 use crate::cli::support::Failure;
@@ -48,6 +49,7 @@ impl Listing {
         let mut listing = Self::default();
         let cluster = writer.cluster();
         let retention = request.retention;
+        let mut zones = SeenZones::default();
         for resource in Resource::ALL {
             // A list keeps no whole slice in memory. If the filter is invalid, the command says so
             // later.
@@ -63,22 +65,33 @@ impl Listing {
                     .is_some_and(|filter| filter.selects(&cluster, name))
             };
             let client = &connection.client;
-            let mut keep = |object: &Listed| listing.keep(resource, object, retention, is_shown);
+            let collects_zones =
+                resource == Resource::EndpointSlices && listing.refusals.hides_nodes();
+            let mut keep = |object: &Listed| {
+                if collects_zones {
+                    zones.add(object.read());
+                }
+                listing.keep(resource, object, retention, is_shown);
+            };
             let mut listed = load(client, writer, resource, None, &mut keep).await;
-            // No figure is possible without the Nodes.
             if let Some(namespace) = namespace
-                && resource != Resource::Nodes
+                && !(resource == Resource::Nodes && request.needs_nodes)
                 && listed.as_ref().is_err_and(ApiError::is_refusal)
             {
-                listed = if resource == Resource::Namespaces {
-                    listing.get_namespace(client, writer, namespace).await
-                } else {
-                    load(client, writer, resource, Some(namespace), keep).await
+                listed = match resource {
+                    Resource::Nodes => Ok(()),
+                    Resource::Namespaces => listing.get_namespace(client, writer, namespace).await,
+                    Resource::Services | Resource::EndpointSlices => {
+                        load(client, writer, resource, Some(namespace), keep).await
+                    }
                 };
                 namespace.clone_into(&mut listing.refusals.namespace);
                 listing.refusals.lists.push(resource);
             }
             listed.map_err(|error| list_failure(connection, resource.as_str(), &error))?;
+        }
+        if listing.refusals.hides_nodes() {
+            zones.store(writer);
         }
         Ok(listing)
     }

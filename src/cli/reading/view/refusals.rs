@@ -18,6 +18,10 @@ impl Refusals {
         self.lists.contains(&Resource::Services) || self.lists.contains(&Resource::EndpointSlices)
     }
 
+    pub(in crate::cli) fn hides_nodes(&self) -> bool {
+        self.lists.contains(&Resource::Nodes)
+    }
+
     /// Names what the report lacks. Empty if nothing was refused.
     pub(in crate::cli) fn warnings(&self) -> Vec<String> {
         if self.lists.is_empty() {
@@ -31,12 +35,23 @@ impl Refusals {
         if self.hides_callers() {
             unknown.push("the callers and proxies in other namespaces");
         }
-        let refused: Vec<&str> = self.lists.iter().map(|it| it.as_str()).collect();
-        let mut warnings = vec![format!(
-            "you may not list {} in the whole cluster, so this report on namespace {namespace} lacks {}",
-            refused.join(", "),
-            unknown.join(" and ")
-        )];
+        let others = self.lists.iter().filter(|it| **it != Resource::Nodes);
+        let refused: Vec<&str> = others.map(|it| it.as_str()).collect();
+        let mut warnings = Vec::new();
+        if self.hides_nodes() {
+            warnings.push(
+                "you may not list nodes, so the zones count as equal; the shares in zone are a \
+                 guess, and failed nodes go unnoticed"
+                    .to_owned(),
+            );
+        }
+        if !refused.is_empty() {
+            warnings.push(format!(
+                "you may not list {} in the whole cluster, so this report on namespace {namespace} lacks {}",
+                refused.join(", "),
+                unknown.join(" and ")
+            ));
+        }
         if self.lacks_namespace {
             warnings.push(format!(
                 "you may not get Namespace {namespace}, so this report ignores its annotations"

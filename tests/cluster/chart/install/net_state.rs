@@ -159,7 +159,7 @@ async fn a_lost_pod_is_rescued(env: &InstallEnv) {
     })
     .await;
     assert!(
-        note.starts_with("zone-c") && note.contains("120%"),
+        note.contains("zone-c has") && note.contains("120%"),
         "{note}"
     );
 }

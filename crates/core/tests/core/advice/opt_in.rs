@@ -82,7 +82,7 @@ fn the_opt_in_sets_the_topology_mode_unless_another_setting_is_in_its_way() {
 }
 
 #[test]
-fn an_opt_in_of_the_namespace_names_the_data_planes_that_miss_it() {
+fn an_opt_in_of_the_namespace_names_no_other_data_plane_than_kube_proxy() {
     let mut objects = plain();
     let namespace =
         json!({"kind": "Namespace", "metadata": {"name": "shop", "annotations": {KEY: "Overlap"}}});
@@ -90,34 +90,8 @@ fn an_opt_in_of_the_namespace_names_the_data_planes_that_miss_it() {
         .add_text(Path::new("test"), &namespace.to_string())
         .unwrap();
     let inherited = web(&objects);
-    assert_names(&inherited.notes.concat(), &["Cilium", "zonewise recommend"]);
-
-    annotate(&mut objects.services[0], MODE, OVERLAP);
-    let annotated = web(&objects);
-    assert_eq!(annotated.row.after, inherited.row.after);
-    assert!(!annotated.notes.concat().contains("Cilium"));
-}
-
-#[test]
-fn an_inherited_opt_in_beside_a_traffic_distribution_names_the_data_planes_that_miss_it() {
-    let mut objects = with(
-        &json!({"zonewise.dev/safety-net": "false"}),
-        Some("PreferSameZone"),
-    );
-    let namespace =
-        json!({"kind": "Namespace", "metadata": {"name": "shop", "annotations": {KEY: "Overlap"}}});
-    objects
-        .add_text(Path::new("test"), &namespace.to_string())
-        .unwrap();
-    let inherited = web(&objects);
-    let facts = ["Cilium", "PreferClose", "zonewise recommend"];
-    assert_names(&inherited.notes.concat(), &facts);
-
-    objects.services[0]["spec"]["trafficDistribution"].take();
-    annotate(&mut objects.services[0], MODE, OVERLAP);
-    let replaced = web(&objects);
-    assert_eq!(replaced.row.category, Category::Hinted);
-    assert!(!replaced.notes.concat().contains("Cilium"));
+    assert_eq!(inherited.row.category, Category::Hinted);
+    assert!(!inherited.notes.concat().contains("Cilium"));
 }
 
 #[test]

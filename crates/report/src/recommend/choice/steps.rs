@@ -75,8 +75,8 @@ impl Subject<'_> {
         }
 
         let message = format!(
-            "{state} It has Overlap. The load loop narrows its spread in steps, as far as the pods \
-             keep their headroom."
+            "{state} It has Overlap. zonewise keeps more of its traffic in zone step by step, as far \
+             as the pods keep their headroom."
         );
         let why = if self.snapshot.tuning().is_start {
             WhyNoAction::Starts
@@ -85,7 +85,7 @@ impl Subject<'_> {
         };
         ActionVerdict {
             end,
-            ..ActionVerdict::held_back(why, "the loop narrows its spread", message)
+            ..ActionVerdict::held_back(why, "more stays in zone step by step", message)
         }
     }
 

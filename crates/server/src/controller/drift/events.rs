@@ -5,8 +5,8 @@ use std::sync::Arc;
 use zonewise_hints::settings::Mode;
 
 use super::DriftController;
-use crate::controller::evaluation::{ServiceEvaluation, summary};
-use crate::controller::events::{EventState, Subject};
+use crate::controller::evaluation::ServiceEvaluation;
+use crate::controller::events::{EventState, Subject, first_hints};
 
 impl DriftController {
     /// Records the state of a Service.
@@ -73,7 +73,7 @@ impl DriftController {
                 let settings = &self.deps.decisions;
                 let message = match &decision.reason {
                     Some(reason) => reason.message(),
-                    None => summary(cluster, settings, service, decided),
+                    None => first_hints(cluster, settings, service),
                 };
                 match evaluation.mode {
                     Mode::Active => message,

@@ -92,9 +92,8 @@ impl DriftController {
         }
         match proposal.event {
             Some(ProposalEvent::StartEnded) => {
-                let note = format!("The safe start has ended. {message}");
                 let state = EventState::StartEnded;
-                self.deps.events.announce(name, uid, state, note);
+                self.deps.events.announce(name, uid, state, message);
             }
             Some(ProposalEvent::WeightsChanged) => {
                 let state = EventState::WeightsChanged(proposal.weights.as_str().into());

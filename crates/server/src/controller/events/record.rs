@@ -8,7 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 use zonewise_client::certs;
 
 use super::journal::Transition;
-use super::{EventState, Subject};
+use super::{EventState, Subject, wording};
 
 /// The Events' `reportingController`.
 pub const CONTROLLER: &str = "zonewise.dev/controller";
@@ -99,14 +99,10 @@ fn regarding(subject: &Subject) -> ObjectReference {
 
 /// The address type comes first, so that truncation keeps it.
 fn note(transition: &Transition) -> String {
-    let message = &transition.message;
+    let message = wording::explained(&transition.state, &transition.message);
     let note = match &transition.subject {
-        Subject::Namespace(_) | Subject::Node(_) | Subject::Weights { .. } => {
-            Cow::Borrowed(message.as_str())
-        }
-        Subject::Service { address_type, .. } => {
-            format!("{}: {message}", address_type.as_str()).into()
-        }
+        Subject::Namespace(_) | Subject::Node(_) | Subject::Weights { .. } => message,
+        Subject::Service { address_type, .. } => format!("{}: {message}", address_type.as_str()),
     };
     truncate(&note, MAX_NOTE_BYTES).into_owned()
 }
@@ -218,9 +214,10 @@ mod tests {
     #[test]
     fn a_note_keeps_its_address_type_and_is_cut_between_characters() {
         let longest = "é".repeat((MAX_NOTE_BYTES - "IPv4: ".len()) / 2);
-        let full = note(&change(web(), EventState::Enabled, &longest));
+        let state = || EventState::Disabled("NoZoneSpecified".into());
+        let full = note(&change(web(), state(), &longest));
         assert_eq!(full, format!("IPv4: {longest}"));
-        let cut = note(&change(web(), EventState::Enabled, &format!("{longest}é")));
+        let cut = note(&change(web(), state(), &format!("{longest}é")));
         assert_eq!(
             (cut.len(), cut.starts_with("IPv4: éé"), cut.ends_with("é…")),
             (1023, true, true)

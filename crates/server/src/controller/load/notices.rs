@@ -15,13 +15,16 @@ impl LoadLoop {
             && let Some(reason) = entry.hold_reason()
         {
             let hold = reason.report();
-            let message = format!("The zone weights stay, because {}.", hold.message);
+            let message = format!(
+                "zonewise does not change which pods serve each zone, because {}.",
+                hold.message
+            );
             self.announce(service, EventState::WeightsHeld(hold.reason), message);
         }
         if window.announces_wait
             && let Some(wait) = &entry.long_wait
         {
-            let message = format!("The spread stays, because {wait}.");
+            let message = format!("Traffic still crosses zones, because {wait}.");
             self.announce(service, EventState::SpreadStays, message);
         }
         if let Some(pods) = &window.newly_pinned_pods {

@@ -171,11 +171,13 @@ impl LoopChange {
             let pods = words::at_least_of_pods(new);
             changes.push(format!("each zone now uses {pods}"));
         } else if new != old {
-            changes.push("the usual plan applies again".to_owned());
+            changes.push("each zone prefers its own pods".to_owned());
         }
         let [old, new] = self.thresholds;
         if new > 0 && new != old {
-            changes.push(format!("the threshold is now up to {new}%"));
+            changes.push(format!(
+                "a pod may get up to {new}% more traffic than the average"
+            ));
         } else if new != old {
             changes.push("the threshold is back at its configured value".to_owned());
         }

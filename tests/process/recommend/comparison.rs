@@ -1,0 +1,273 @@
+//! The comparison that opens the report, and the size of that report.
+
+use std::collections::BTreeSet;
+
+use zonewise_test_support::assert_generated;
+use zonewise_test_support::for_all::cases;
+
+use super::*;
+use crate::dice::Dice;
+use crate::prometheus_server::{Prometheus, Series, cadvisor};
+
+const FULL: f64 = 0.995;
+/// The dollars a month for one byte a second, at $0.02 a GB.
+const A_MONTH: f64 = 730.0 * 3600.0 / 1e9 * 0.02;
+
+fn grpc(workload: Workload) -> Workload {
+    workload.merged(&json!({"spec": {"ports": [{"name": "grpc", "port": 80}]}}))
+}
+
+fn count(number: usize) -> f64 {
+    f64::from(u32::try_from(number).unwrap())
+}
+
+/// A Service without hints, and the arithmetic of its traffic.
+struct Plain {
+    key: String,
+    pods: [usize; 3],
+    millicores: u32,
+    is_grpc: bool,
+}
+
+impl Plain {
+    fn workload(&self) -> Workload {
+        let workload = Workload::new(&self.key, self.pods, self.millicores);
+        if self.is_grpc {
+            grpc(workload)
+        } else {
+            workload
+        }
+    }
+
+    /// In limits of one pod.
+    fn load(&self) -> f64 {
+        count(self.pods.iter().sum()) * f64::from(self.millicores) / 1000.0
+    }
+
+    fn without_hints(&self, clients: [f64; 3]) -> f64 {
+        let all = count(self.pods.iter().sum());
+        (0..3)
+            .map(|it| clients[it] * count(self.pods[it]) / all)
+            .sum()
+    }
+
+    fn with_field(&self, clients: [f64; 3]) -> f64 {
+        (0..3)
+            .filter(|it| self.pods[*it] > 0)
+            .map(|it| clients[it])
+            .sum()
+    }
+
+    fn fills_a_pod(&self, clients: [f64; 3]) -> bool {
+        let left = count(self.pods.iter().sum()) - 1.0;
+        let is_full = |lost: usize| {
+            let mut pods = self.pods;
+            pods[lost] -= 1;
+            // A zone without pods uses all others.
+            let homeless: f64 = (0..3)
+                .filter(|it| pods[*it] == 0)
+                .map(|it| clients[it])
+                .sum();
+            let zones = (0..3).filter(|it| pods[*it] > 0);
+            let shares = zones.map(|it| clients[it] / count(pods[it]) + homeless / left);
+            let busiest = shares.fold(0.0, f64::max);
+            // Pods differ by 5 % without any hints.
+            self.load() * busiest >= FULL && busiest * left > 1.05 + 1e-9
+        };
+        (0..3).filter(|it| self.pods[*it] > 0).any(is_full)
+    }
+}
+
+fn names(list: &Value) -> BTreeSet<&str> {
+    let names = list.as_array().unwrap().iter();
+    names.map(|it| it.as_str().unwrap()).collect()
+}
+
+#[test]
+fn the_figures_agree_with_plain_arithmetic() {
+    let mut risks = [0, 0];
+    for seed in cases(60) {
+        let dice = &mut Dice(seed.into());
+        let cores = [(); 3].map(|()| dice.pick(&[8, 8, 12, 16]));
+        let clients = cores.map(|it| f64::from(it) / f64::from(cores.iter().sum::<u32>()));
+        let services = Vec::from_iter((0..12).map(|number| Plain {
+            key: format!("shop/s{number}"),
+            pods: [1 + dice.below(4), 1 + dice.below(3), dice.below(4)],
+            millicores: dice.pick(&[70, 230, 410, 570, 730]),
+            is_grpc: dice.one_in(4),
+        }));
+        let workloads = Vec::from_iter(services.iter().map(Plain::workload));
+        let report = recommend(&Folder::with("a", dump(&nodes(cores), &workloads)), "");
+        let comparison = &report["comparison"];
+
+        let all: f64 = services.iter().map(Plain::load).sum();
+        let total = |share: fn(&Plain, [f64; 3]) -> f64| -> f64 {
+            services
+                .iter()
+                .map(|it| it.load() / all * share(it, clients))
+                .sum()
+        };
+        for (choice, truth) in [
+            ("withoutHints", total(Plain::without_hints)),
+            ("today", total(Plain::without_hints)),
+            ("preferSameZone", total(Plain::with_field)),
+            ("plan", report["totals"]["inZone"]["end"].as_f64().unwrap()),
+        ] {
+            let found = comparison[choice]["inZone"].as_f64().unwrap();
+            assert!(
+                (found - truth).abs() < 1e-6,
+                "seed {seed}, {choice}: {found} is not {truth}"
+            );
+        }
+
+        let (lost, others): (Vec<_>, Vec<_>) =
+            services.iter().partition(|it| it.fills_a_pod(clients));
+        let open = others
+            .into_iter()
+            .filter(|it| it.is_grpc && it.load() > 0.8);
+        let truth = [
+            BTreeSet::from_iter(lost.iter().map(|it| &*it.key)),
+            BTreeSet::from_iter(open.map(|it| &*it.key)),
+        ];
+        let field = &comparison["preferSameZone"];
+        let found = ["atRiskIfPodLost", "atRiskByConnections"].map(|it| names(&field[it]));
+        assert_eq!(found, truth, "seed {seed}");
+        risks = [0, 1].map(|it| risks[it] + truth[it].len());
+        for choice in ["today", "plan"] {
+            assert_eq!(comparison[choice]["atRiskIfPodLost"], json!([]));
+            assert_eq!(comparison[choice]["atRiskByConnections"], json!([]));
+        }
+    }
+    assert!(risks.iter().all(|it| *it > 0), "{risks:?}");
+}
+
+#[test]
+fn kubernetes_hints_are_a_risk_today_unless_the_net_is_known_to_run() {
+    let web = || Workload::new("shop/web", TWO_EACH, 600).in_same_zone();
+    let measured = web().storing("zone-a=33.3,zone-b=33.3,zone-c=33.4", "need=5,by=net");
+    for (web, today) in [(web(), json!(["shop/web"])), (measured, json!([]))] {
+        let comparison = recommend(&cluster(&[], &[web]), "")["comparison"].take();
+        assert_eq!(comparison["today"]["atRiskIfPodLost"], today);
+        assert_eq!(
+            comparison["preferSameZone"]["atRiskIfPodLost"],
+            json!(["shop/web"])
+        );
+        assert_eq!(comparison["plan"]["atRiskIfPodLost"], json!([]));
+    }
+}
+
+#[test]
+fn the_field_is_enough_only_if_every_service_is_known_to_be_safe() {
+    const ENOUGH: &str = "PreferSameZone is enough";
+    let says_enough =
+        |objects: &[Value]| in_one_line(&output(&cluster(objects, &[]), "")).contains(ENOUGH);
+    assert!(says_enough(&quiet("shop/web").objects()));
+    assert!(!says_enough(
+        &Workload::new("shop/web", TWO_EACH, 600).objects()
+    ));
+    assert!(!says_enough(
+        &Workload::new("shop/web", TWO_EACH, 900).objects()
+    ));
+    assert!(!says_enough(&loaded("shop/web").without_probe().objects()));
+    let mut unsampled = quiet("shop/web").objects();
+    unsampled.retain(|it| it["kind"] != "PodMetrics");
+    assert!(!says_enough(&unsampled));
+}
+
+/// Eighty Services of many kinds in four Namespaces, with kube-proxy and an Ingress. If they are
+/// `rolled_out`, the Namespaces have the annotation, and the slices the decided hints.
+fn company(rolled_out: bool) -> (Folder, Vec<Series>) {
+    let proxy = json!({"name": "kube-proxy", "image": "kube-proxy:v1.37.0"});
+    let mut others = vec![resets::agent("kube-proxy", &proxy)];
+    others.push(json!({
+        "apiVersion": "networking.k8s.io/v1", "kind": "Ingress",
+        "metadata": {"name": "front", "namespace": "shop"},
+        "spec": {"defaultBackend": {"service": {"name": "app0"}}},
+    }));
+    let namespaces = ["shop", "search", "payments", "media"];
+    for name in namespaces {
+        let namespace =
+            json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
+        others.push(namespace.annotated("zonewise.dev/heuristic", rolled_out.then_some("Overlap")));
+    }
+    let dice = &mut Dice(7);
+    let mut workloads = Vec::new();
+    let mut series = Vec::new();
+    for number in 0..80 {
+        let key = format!("{}/app{number}", namespaces[number % 4]);
+        let pods = dice.pick(&[[2, 2, 2], [3, 3, 3], [3, 2, 1], [1, 1, 1], [1, 0, 0]]);
+        let mut workload = Workload::new(&key, pods, dice.pick(&[80, 150, 300, 450, 600]));
+        match number % 10 {
+            1 | 2 => workload = grpc(workload),
+            3 => workload = workload.without_probe(),
+            4 => workload = workload.in_same_zone(),
+            5 => workload = workload.merged(&json!({"spec": {"sessionAffinity": "ClientIP"}})),
+            _ if rolled_out && number > 0 && pods[2] > 0 => {
+                workload = workload.storing(actions::EVEN_WEIGHTS, "spread=0");
+            }
+            _ => {}
+        }
+        for pod in 0..workload.pods.len() {
+            let name = format!("{}-p{pod}", workload.name());
+            series.extend(cadvisor(workload.namespace(), &name, 1e6));
+        }
+        workloads.push(workload);
+    }
+    if rolled_out {
+        let decided = cluster(&others, &workloads).run("explain -A -o slices -f a");
+        let slices: Vec<Value> = serde_saphyr::from_multiple(stdout(&decided)).unwrap();
+        for workload in &mut workloads {
+            workload.take_hints(&slices);
+        }
+    }
+    (cluster(&others, &workloads), series)
+}
+
+#[test]
+fn the_report_on_eighty_services_is_as_recorded() {
+    let reports = [false, true].map(|rolled_out| output(&company(rolled_out).0, ""));
+    let path = "tests/process/golden/eighty-services-text.txt";
+    assert_generated(
+        path,
+        &reports.join("\n=== After the rollout ===\n"),
+        "golden-reports",
+    );
+    for report in reports {
+        assert!(report.lines().count() <= 40, "{report}");
+    }
+}
+
+#[test]
+fn with_dollars_the_report_on_eighty_services_fits_a_screen() {
+    let (before, series) = company(false);
+    let Some(prometheus) = Prometheus::with(&series).start() else {
+        return;
+    };
+    let flag = format!("--prometheus-url {}", prometheus.url());
+    for folder in [before, company(true).0] {
+        let report = output(&folder, &flag);
+        assert!(report.lines().count() <= 40, "{report}");
+        assert!(report.contains("COST/MO"), "{report}");
+    }
+}
+
+#[test]
+fn the_costs_agree_with_plain_arithmetic() {
+    // Half of a pod's bytes are its own Service's.
+    let series = (0..6).flat_map(|pod| cadvisor("shop", &format!("web-p{pod}"), 2e6));
+    let Some(prometheus) = Prometheus::with(&Vec::from_iter(series)).start() else {
+        return;
+    };
+    let folder = cluster(&[], &[Workload::new("shop/web", [3, 3, 0], 100)]);
+    let report = recommend(&folder, &format!("--prometheus-url {}", prometheus.url()));
+    for (choice, crossing) in [("today", 2.0 / 3.0), ("preferSameZone", 1.0 / 3.0)] {
+        let found = report["comparison"][choice]["monthlyCost"]
+            .as_f64()
+            .unwrap();
+        let truth = 6e6 * A_MONTH * crossing;
+        assert!(
+            (found / truth - 1.0).abs() < 0.01,
+            "{choice}: {found} is not {truth}"
+        );
+    }
+}
