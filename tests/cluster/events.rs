@@ -21,7 +21,7 @@ use crate::support::plane::Plane;
 struct Cluster {
     admin: Client,
     zonewise: Client,
-    _plane: Arc<Plane>,
+    plane: Arc<Plane>,
 }
 
 impl Cluster {
@@ -36,7 +36,7 @@ impl Cluster {
         Self {
             admin: plane.client.clone(),
             zonewise: Client::try_from(config).expect("the kubeconfig makes a client"),
-            _plane: plane,
+            plane,
         }
     }
 

@@ -377,7 +377,7 @@ test("the demo's timeline shows a burst and the return", async () => {
   await shows(".lead", /^57% of the traffic stays in its zone, and the busiest pod uses \d+% of its CPU capacity\.$/);
   await shows("figcaption", /^CPU Busiest pod, at most 100% Average pod, in the same sample\nTraffic in zone Planned, at least 33%; a dot /);
   assert.doesNotMatch((await texts(".chart"))[0], /as full as/);
-  await shows(".history li", /^Hints .*\n(.*\n)*.*the usual plan applies again.*\n(.*\n)*Spread for busy pods .*all pods\. Pod cart-\S+ used 100% of its CPU limit\.$/m);
+  await shows(".history li", /^Hints .*\n(.*\n)*.*each zone prefers its own pods.*\n(.*\n)*Spread for busy pods .*all pods\. Pod cart-\S+ used 100% of its CPU limit\.$/m);
   assert.ok(Math.abs(timeline.points.at(-1).inZoneShare - record.now.inZoneShare) < 0.02, "the timeline ends in the present state");
 
   // The help is marked where the line of the busiest pod first reaches the top.

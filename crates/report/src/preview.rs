@@ -46,7 +46,7 @@ use self::loss::Losses;
 pub use self::outlook::InZoneGain;
 use self::outlook::outlook;
 pub(crate) use self::peak_load::PeakLoad;
-pub(crate) use self::same_zone::UnderSameZone;
+pub(crate) use self::same_zone::{Filling, UnderSameZone};
 use super::input::filter::Filter;
 use super::input::history::NoHistory;
 use super::input::survey::Survey;

@@ -426,7 +426,7 @@ fn print_report(out: &mut impl Write, args: &RecommendArgs, answer: &Answer) -> 
     render::wrapped(out, render::DIM, caveats::of_dollars(answer))?;
     answer.print_next_step(out, in_full)?;
     if in_full || !recommendation.has_changes() {
-        protocols::print(out, answer, is_wide)?;
+        protocols::print(out, answer, in_full)?;
     }
     Ok(())
 }

@@ -156,9 +156,7 @@ fn present_saving(totals: &TrafficTotals, savings: Savings) -> String {
         clauses.push(format!("; present hints {verb} {size}"));
     }
     if let Some(cost) = amount(savings.monthly_protection_cost) {
-        clauses.push(format!(
-            "; protection costs {cost}, while zones borrow pods"
-        ));
+        clauses.push(format!("; protecting pods costs {cost}"));
     }
     clauses.concat()
 }

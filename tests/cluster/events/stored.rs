@@ -7,6 +7,7 @@ use zonewise_hints::planner::capacity::{InsufficientNode, Missing};
 use zonewise_server::controller::events::{CONTROLLER, EventState};
 
 use super::Cluster;
+use crate::support::command::run;
 use crate::support::leader::{disabled, service};
 use crate::support::objects::from_json;
 
@@ -31,7 +32,7 @@ pub async fn describe_shows_transitions(cluster: &Cluster) {
         "Normal",
         enabled,
         CONTROLLER,
-        "IPv4: 12 ready endpoints are hinted.",
+        "IPv4: 12 ready endpoints are hinted. To opt out, annotate the Service with zonewise.dev/mode=Off.",
     ];
     let disabled = "TopologyAwareHintsDisabled";
     let disabled = [
@@ -41,6 +42,11 @@ pub async fn describe_shows_transitions(cluster: &Cluster) {
         "IPv4: Node n7 has no zone.",
     ];
     assert_eq!(cluster.described_service(&web).await, [enabled, disabled]);
+    let kubeconfig = cluster.plane.kubeconfig().to_str().unwrap();
+    let explained = run(&["explain", "-nshown", "web", "--kubeconfig", kubeconfig]).await;
+    let (_, events) = explained.out.split_once("Events of shown/web").unwrap();
+    let places = ["12 ready endpoints", "Node n7"].map(|it| events.find(it).unwrap());
+    assert!(places.is_sorted(), "{events}");
     let sentence = "Node n7 has no label topology.kubernetes.io/zone; weights that do not follow the load need this. Exclude \
                     virtual nodes with --capacity-node-selector. Give other nodes what they lack, or exclude them too.";
     assert_eq!(

@@ -39,8 +39,10 @@ async fn assert_same(env: &TestEnv, viewer: &Path, arguments: &str, code: i32, p
                 let errors = errors.filter(|line| !line.contains("metrics.k8s.io"));
                 // A viewer may not read the DaemonSets.
                 let errors = errors.filter(|line| !line.contains("data plane is unknown"));
+                // Nor the Events, which come last.
+                let report = it.out.split("\nEvents of ").next().unwrap();
                 // The printed commands repeat the flags, which differ.
-                let lines = it.out.split_inclusive('\n');
+                let lines = report.split_inclusive('\n');
                 let lines = lines.filter(|line| !line.contains("zonewise recommend"));
                 lines.chain(errors).collect::<String>()
             });

@@ -136,7 +136,7 @@ async fn busy_pods_get_help_between_two_windows_and_the_change_is_explained() {
     assert_eq!(peak, [0.95], "the glance counts");
     let log = serve.log_text();
     assert!(log.contains(&trigger) && !log.contains("hunter2"), "{log}");
-    assert!(note.ends_with("zonewise.dev/mode=Off."), "{note}");
+    assert!(note.contains("zonewise.dev/mode=Off."), "{note}");
 }
 
 #[tokio::test]

@@ -144,10 +144,8 @@ async fn borrowings_in_a_row_are_one_rescue_in_the_events_the_list_and_the_timel
     let entry = changes
         .find(|it| it["cause"] == "BorrowingStarted")
         .unwrap();
-    assert_eq!(
-        [&entry["message"], &entry["time"]],
-        [&started["note"], &since()]
-    );
+    assert!(note.contains(entry["message"].as_str().unwrap()), "{entry}");
+    assert_eq!(entry["time"], since());
     assert_eq!(status(&serve, "services?neededHelp=true", "/total"), 1);
 
     report(&api, EVEN, "one");

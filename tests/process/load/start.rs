@@ -40,7 +40,7 @@ async fn a_start_says_what_it_waits_for_and_its_end_has_one_event() {
 
     let serve = start(&api, &[]).await;
     let web = "services/shop/web";
-    let why = json!("the pods are idle; it narrows once they have traffic");
+    let why = json!("the pods are idle; more stays in zone once they have traffic");
     shows(&serve, web, "/timeline/spread/why", why).await;
     let spread = status(&serve, web, "/timeline/spread");
     assert_eq!(spread["starting"], true);

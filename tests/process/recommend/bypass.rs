@@ -140,10 +140,7 @@ fn a_sign_counts_as_no_hints_in_both_commands_whatever_the_service_has() {
         assert_eq!(steps(&totals["inZone"]), ["33"; 3], "{sign}");
         assert_eq!(steps(&totals["inZoneIfFollowed"]), ["100"; 3], "{sign}");
         let text = in_one_line(&output(&folder, ""));
-        assert!(
-            text.matches(" 33% 0 ").count() == 3,
-            "{sign}: {text}"
-        );
+        assert!(text.matches(" 33% 0 ").count() == 3, "{sign}: {text}");
 
         let report = folder.report("-f a");
         let percent = |figures: &Value| (100.0 * figures["inZoneShare"].as_f64().unwrap()).round();

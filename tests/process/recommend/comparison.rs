@@ -9,6 +9,7 @@ use super::*;
 use crate::dice::Dice;
 use crate::prometheus_server::{Prometheus, Series, cadvisor};
 
+const RISKS: [&str; 3] = ["atRiskAtOnce", "atRiskIfPodLost", "atRiskByConnections"];
 const FULL: f64 = 0.995;
 /// The dollars a month for one byte a second, at $0.02 a GB.
 const A_MONTH: f64 = 730.0 * 3600.0 / 1e9 * 0.02;
@@ -58,23 +59,30 @@ impl Plain {
             .sum()
     }
 
+    fn is_full_at_once(&self, clients: [f64; 3]) -> bool {
+        self.is_full(self.pods, clients)
+    }
+
+    fn is_full(&self, pods: [usize; 3], clients: [f64; 3]) -> bool {
+        let all = count(pods.iter().sum());
+        // A zone without pods uses all others.
+        let homeless: f64 = (0..3)
+            .filter(|it| pods[*it] == 0)
+            .map(|it| clients[it])
+            .sum();
+        let zones = (0..3).filter(|it| pods[*it] > 0);
+        let shares = zones.map(|it| clients[it] / count(pods[it]) + homeless / all);
+        let busiest = shares.fold(0.0, f64::max);
+        // Pods differ by 5 % without any hints.
+        self.load() * busiest >= FULL && busiest * all > 1.05 + 1e-9
+    }
+
     fn fills_a_pod(&self, clients: [f64; 3]) -> bool {
-        let left = count(self.pods.iter().sum()) - 1.0;
-        let is_full = |lost: usize| {
+        (0..3).filter(|it| self.pods[*it] > 0).any(|lost| {
             let mut pods = self.pods;
             pods[lost] -= 1;
-            // A zone without pods uses all others.
-            let homeless: f64 = (0..3)
-                .filter(|it| pods[*it] == 0)
-                .map(|it| clients[it])
-                .sum();
-            let zones = (0..3).filter(|it| pods[*it] > 0);
-            let shares = zones.map(|it| clients[it] / count(pods[it]) + homeless / left);
-            let busiest = shares.fold(0.0, f64::max);
-            // Pods differ by 5 % without any hints.
-            self.load() * busiest >= FULL && busiest * left > 1.05 + 1e-9
-        };
-        (0..3).filter(|it| self.pods[*it] > 0).any(is_full)
+            self.is_full(pods, clients)
+        })
     }
 }
 
@@ -85,7 +93,7 @@ fn names(list: &Value) -> BTreeSet<&str> {
 
 #[test]
 fn the_figures_agree_with_plain_arithmetic() {
-    let mut risks = [0, 0];
+    let mut risks = [0; 3];
     for seed in cases(60) {
         let dice = &mut Dice(seed.into());
         let cores = [(); 3].map(|()| dice.pick(&[8, 8, 12, 16]));
@@ -120,22 +128,22 @@ fn the_figures_agree_with_plain_arithmetic() {
             );
         }
 
-        let (lost, others): (Vec<_>, Vec<_>) =
-            services.iter().partition(|it| it.fills_a_pod(clients));
-        let open = others
-            .into_iter()
-            .filter(|it| it.is_grpc && it.load() > 0.8);
-        let truth = [
-            BTreeSet::from_iter(lost.iter().map(|it| &*it.key)),
-            BTreeSet::from_iter(open.map(|it| &*it.key)),
-        ];
-        let field = &comparison["preferSameZone"];
-        let found = ["atRiskIfPodLost", "atRiskByConnections"].map(|it| names(&field[it]));
+        let mut truth = [(); 3].map(|()| BTreeSet::new());
+        for service in &services {
+            let risk = [
+                service.is_full_at_once(clients),
+                service.fills_a_pod(clients),
+                service.is_grpc && service.load() > 0.8,
+            ];
+            if let Some(first) = risk.iter().position(|it| *it) {
+                truth[first].insert(&*service.key);
+            }
+        }
+        let found = RISKS.map(|it| names(&comparison["preferSameZone"][it]));
         assert_eq!(found, truth, "seed {seed}");
-        risks = [0, 1].map(|it| risks[it] + truth[it].len());
+        risks = [0, 1, 2].map(|it| risks[it] + truth[it].len());
         for choice in ["today", "plan"] {
-            assert_eq!(comparison[choice]["atRiskIfPodLost"], json!([]));
-            assert_eq!(comparison[choice]["atRiskByConnections"], json!([]));
+            assert!(RISKS.iter().all(|it| comparison[choice][it] == json!([])));
         }
     }
     assert!(risks.iter().all(|it| *it > 0), "{risks:?}");
@@ -169,6 +177,17 @@ fn the_field_is_enough_only_if_every_service_is_known_to_be_safe() {
         &Workload::new("shop/web", TWO_EACH, 900).objects()
     ));
     assert!(!says_enough(&loaded("shop/web").without_probe().objects()));
+    assert!(!says_enough(
+        &Workload::new("shop/idle", TWO_EACH, 0).objects()
+    ));
+    assert!(!says_enough(
+        &Workload::new("shop/busy", [1; 3], 900).objects()
+    ));
+    let mut one_thread = Workload::new("shop/web", TWO_EACH, 800).objects();
+    for pod in one_thread.iter_mut().filter(|it| it["kind"] == "Pod") {
+        pod["spec"]["containers"][0]["resources"]["limits"]["cpu"] = "4".into();
+    }
+    assert!(!says_enough(&one_thread));
     let mut unsampled = quiet("shop/web").objects();
     unsampled.retain(|it| it["kind"] != "PodMetrics");
     assert!(!says_enough(&unsampled));
@@ -270,4 +289,32 @@ fn the_costs_agree_with_plain_arithmetic() {
             "{choice}: {found} is not {truth}"
         );
     }
+}
+
+#[test]
+fn protection_has_a_line_of_its_own_and_no_saving_is_negative() {
+    // The net spreads the traffic, so a third stays in zone, and not all.
+    let web = Workload::new("shop/web", TWO_EACH, 600)
+        .in_same_zone()
+        .with_even_hints();
+    let web = web.storing(actions::EVEN_WEIGHTS, "spread=100,need=6,by=net");
+    let series = (0..6).flat_map(|pod| cadvisor("shop", &format!("web-p{pod}"), 2e6));
+    let Some(prometheus) = Prometheus::with(&Vec::from_iter(series)).start() else {
+        return;
+    };
+    let folder = cluster(&[], &[web]);
+    let flag = format!("--prometheus-url {}", prometheus.url());
+    let truth = 6e6 * A_MONTH * 2.0 / 3.0;
+    let advised = recommend(&folder, &flag)["comparison"]["protectionCost"]["dollars"].take();
+    let explained =
+        folder.report(&format!("-A -f a {flag}"))["traffic"]["monthlyProtectionCost"].take();
+    for found in [advised, explained] {
+        assert!(
+            (found.as_f64().unwrap() / truth - 1.0).abs() < 0.01,
+            "{found}"
+        );
+    }
+    let report = output(&folder, &flag);
+    assert!(report.contains("Protection costs $210 a month"), "{report}");
+    assert!(!report.contains("save -$"), "{report}");
 }

@@ -136,7 +136,7 @@ fn only_kafka_gets_no_advice_to_limit_the_age_of_connections() {
         let folder = cluster(&[], &[loaded("shop/web").merged(&ports)]);
         let report = output(&folder, "-n shop");
         assert_eq!(report.contains("Kafka"), is_kafka, "{report}");
-        assert_eq!(report.contains("their age"), !is_kafka, "{report}");
+        assert_eq!(report.contains("Limit the age"), !is_kafka, "{report}");
         let explanation = folder.run("explain -f a shop/web");
         let explained = stdout(&explanation);
         assert_eq!(explained.contains("Kafka"), is_kafka, "{explained}");

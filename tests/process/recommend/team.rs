@@ -101,6 +101,7 @@ async fn guessed_zones_show_no_drift_and_no_capacity() {
     let record = &report["services"][0];
     assert_eq!(record["reason"], "IncompleteInput");
     assert_eq!(record["drifted"], false);
+    assert_eq!(record["verdict"]["state"], "NotMeasured");
     assert_eq!(report["capacity"]["zones"], json!([]));
     assert_eq!(
         report["events"]["shop/web"][0]["reason"],
@@ -118,4 +119,16 @@ async fn no_gate_and_no_plan_rests_on_guessed_zones() {
         let output = as_team(&[with_overlap()], line).await;
         assert_eq!(output.status.code(), Some(2), "{line}");
     }
+}
+
+#[tokio::test]
+async fn pods_in_one_zone_say_nothing_about_the_cluster() {
+    let web = Workload::new("shop/web", [3, 0, 0], 300).in_same_zone();
+    let output = as_team(&[web], "explain -n shop web").await;
+    let report = in_one_line(stdout(&output));
+    assert!(
+        !report.contains("counted nodes") && !report.contains("can't protect"),
+        "{report}"
+    );
+    assert!(report.contains("are a guess"), "{report}");
 }

@@ -61,58 +61,58 @@ impl fmt::Display for SpreadWait {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Busy => f.write_str(
-                "pods are busy; it narrows once they have headroom, which can need new connections or more pods",
+                "pods are busy; more stays in zone once they have headroom, which can need new connections or more pods",
             ),
             Self::Flapping => f.write_str(
-                "the pods of one zone kept losing and regaining readiness; it narrows once they stay ready",
+                "the pods of one zone kept losing and regaining readiness; more stays in zone once they stay ready",
             ),
             Self::Calm(windows) => {
                 let windows = words::count(*windows, "more calm window");
-                write!(f, "it narrows in steps; the next comes after {windows}")
+                write!(f, "more stays in zone in steps; the next comes after {windows}")
             }
             Self::Lag => f.write_str(
-                "the load has not followed the hints yet; it narrows once the clients have reconnected",
+                "the load has not followed the hints yet; more stays in zone once the clients have reconnected",
             ),
-            Self::Unmeasured => f.write_str("there are no usable samples; it narrows once they return"),
+            Self::Unmeasured => f.write_str("there are no usable samples; more stays in zone once they return"),
             Self::Metrics { is_start } => {
                 f.write_str(
                     "the pods have no metrics, so nothing shows where the clients are; more stays in zone once metrics-server or the load query reports them",
                 )?;
                 // Any other spread may stand for clients that are known to be uneven.
                 if *is_start {
-                    f.write_str("; if the clients are placed like the nodes, zonewise.dev/weights-from=capacity ends it")?;
+                    f.write_str("; if the clients are placed like the nodes, zonewise.dev/weights-from=capacity does that too")?;
                 }
                 Ok(())
             }
             Self::NoRoom => f.write_str(
-                "the pods lack headroom, so the next step could make some busy; it narrows once the load falls or there are more pods",
+                "the pods lack headroom, so the next step could make some busy; more stays in zone once the load falls or there are more pods",
             ),
             Self::OneCore => f.write_str(
-                "the pods lack headroom if each can use only one core; if they can use several, it narrows once you set cpu.zonewise.dev/threads=several or zonewise.dev/cpu-capacity",
+                "the pods lack headroom if each can use only one core; if they can use several, more stays in zone once you set cpu.zonewise.dev/threads=several or zonewise.dev/cpu-capacity",
             ),
             Self::StayedAtOneCore => f.write_str(
-                "pods have stayed at one core in spite of cpu.zonewise.dev/threads=several, and lack headroom if that is all they can use; if they can use more, it narrows once you set zonewise.dev/cpu-capacity",
+                "pods have stayed at one core in spite of cpu.zonewise.dev/threads=several, and lack headroom if that is all they can use; if they can use more, more stays in zone once you set zonewise.dev/cpu-capacity",
             ),
             Self::WeakPod(pod) => write!(
                 f,
                 "pod {pod} uses more of its CPU capacity than others with the same traffic, so more traffic could make it busy; more stays in zone once that pod has more CPU or is replaced, or the load falls"
             ),
             Self::NoGain => f.write_str(
-                "no step would keep more traffic in its zone; it narrows once more zones have pods",
+                "no step would keep more traffic in its zone; more stays in zone once more zones have pods",
             ),
-            Self::Traffic => f.write_str("the pods are idle; it narrows once they have traffic"),
+            Self::Traffic => f.write_str("the pods are idle; more stays in zone once they have traffic"),
             Self::Samples(samples) => {
                 let samples = words::count(*samples, "more sample");
-                write!(f, "it narrows in steps; the next waits for {samples} of pods that have warmed up")
+                write!(f, "more stays in zone in steps; the next waits for {samples} of pods that have warmed up")
             }
             Self::IdlePods => f.write_str(
-                "the pods of one zone do no work; it narrows once they work again",
+                "the pods of one zone do no work; more stays in zone once they work again",
             ),
             Self::IdlePeer => f.write_str(
-                "some pods work while others with the same hints are idle, probably because only an elected pod listens or clients keep their connections; it narrows once all pods work; if they all listen, give them a probe on the target port, or set recommend.zonewise.dev/follows-hints=true on the Service",
+                "some pods work while others with the same hints are idle, probably because only an elected pod listens or clients keep their connections; more stays in zone once all pods work; if they all listen, give them a probe on the target port, or set recommend.zonewise.dev/follows-hints=true on the Service",
             ),
-            Self::Hold(hold) => write!(f, "{hold}; it narrows once that ends"),
-            Self::Fixed => f.write_str("zonewise.dev/spread asks for it; it narrows once you lower that"),
+            Self::Hold(hold) => write!(f, "{hold}; more stays in zone once that ends"),
+            Self::Fixed => f.write_str("zonewise.dev/spread asks for it; more stays in zone once you lower that"),
         }
     }
 }

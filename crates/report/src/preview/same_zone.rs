@@ -15,9 +15,16 @@ use zonewise_hints::planner::keep::Quality;
 use zonewise_hints::settings::Settings;
 use zonewise_load::{MARGIN, float};
 
+use super::FULL;
 use super::loss::ZonePods;
-use super::{FULL, PeakLoad};
 use crate::records::row::ServiceRow;
+
+/// When hints fill a pod.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Filling {
+    AtOnce,
+    IfPodLost,
+}
 
 /// One address type of a Service, under Kubernetes' own hints.
 pub(crate) struct UnderSameZone<'a> {
@@ -49,24 +56,31 @@ impl<'a> UnderSameZone<'a> {
         Some(self.quality(None, &self.weights)?.in_zone)
     }
 
-    /// Whether the loss of one pod would fill another, and leave it fuller than no hints would.
-    pub(crate) fn fills_a_pod(&self, load: &PeakLoad) -> bool {
+    /// When a pod would be full, and fuller than without hints. `mean` is the average pod's share
+    /// of its capacity.
+    pub(crate) fn fills_a_pod(&self, mean: f64) -> Option<Filling> {
         let pods = float(self.row.ready_endpoints);
-        let all = load.mean_with_threads * pods;
-        let even = all / (pods - 1.0);
+        let all = mean * pods;
         if all < FULL || self.row.ready_endpoints < 2 {
-            return false;
+            return None;
         }
         let demand = self.measured_weights();
         let demand = demand.as_deref().unwrap_or(&self.weights);
-        let zones = ZonePods::all(self.snapshot);
-        let mut lost = zones.iter().filter_map(ZonePods::any_pod);
-        lost.any(|pod| {
+        let fills = |lost: Option<PodId>, even: f64| {
             let overload = self
-                .quality(Some(pod), demand)
+                .quality(lost, demand)
                 .map_or(0.0, |it| it.worst_overload);
             overload > MARGIN && even * (1.0 + overload) >= FULL
-        })
+        };
+        if fills(None, mean) {
+            return Some(Filling::AtOnce);
+        }
+        let zones = ZonePods::all(self.snapshot);
+        let mut lost = zones.iter().filter_map(ZonePods::any_pod);
+        if lost.any(|pod| fills(Some(pod), all / (pods - 1.0))) {
+            return Some(Filling::IfPodLost);
+        }
+        None
     }
 
     /// `None` unless the present hints let the load show where the clients are.

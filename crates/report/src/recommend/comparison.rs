@@ -3,7 +3,7 @@
 //!
 //! | the risk | a Service has it under |
 //! |---|---|
-//! | the loss of a pod fills another | Kubernetes' own hints, unless the safety net protects it |
+//! | a pod is full, at once or if another is lost | Kubernetes' own hints, unless the safety net protects it |
 //! | clients keep their connections, and one pod could not carry them all | any hints |
 
 use std::sync::Arc;
@@ -22,8 +22,8 @@ use crate::input::recommended::Action;
 use crate::input::survey::Survey;
 use crate::lists::bypassed::bypass_caveat;
 use crate::lists::list::is_local;
-use crate::preview::UnderSameZone;
 use crate::preview::assumption::with_field;
+use crate::preview::{Filling, UnderSameZone};
 use crate::records::category::Category;
 use crate::safety_net::NetState;
 
@@ -39,8 +39,6 @@ pub struct Comparison {
     pub prefer_same_zone: Outcome,
     /// At the end of the plan.
     pub plan: Outcome,
-    /// The Services that `PreferSameZone` would change, and whose load or protocol is unknown.
-    pub not_judged: Vec<Arc<str>>,
     /// The Services whose traffic zonewise now sends across zones, to protect their pods.
     pub protected: Vec<Arc<str>>,
     /// What Kubernetes' own hints would save for those.
@@ -57,18 +55,22 @@ pub struct Outcome {
     pub local_services: usize,
     /// The dollars a month for the traffic that crosses zones. `None` without bytes.
     pub monthly_cost: Option<f64>,
-    /// The Services in which the loss of a pod would fill another, and leave it fuller than no
-    /// hints would.
+    /// The Services in which a pod would be full, and fuller than without hints.
+    pub at_risk_at_once: Vec<Arc<str>>,
+    /// The same once another pod is lost.
     pub at_risk_if_pod_lost: Vec<Arc<str>>,
     /// The other Services whose clients keep connections that could fill a pod.
     pub at_risk_by_connections: Vec<Arc<str>>,
+    /// The Services with Kubernetes' own hints that show neither a risk nor headroom.
+    pub not_judged: Vec<Arc<str>>,
 }
 
 /// What hints can do to one Service.
 #[derive(Clone, Copy, Default)]
 struct Risks {
-    if_pod_lost: bool,
+    filling: Option<Filling>,
     by_connections: bool,
+    is_unknown: bool,
 }
 
 /// Which hints a Service has under one choice.
@@ -119,10 +121,7 @@ impl Comparison {
 
         let mut risks = Risks::default();
         if with_field - unhinted >= MIN_CHANGE {
-            match Risks::of(survey, choice, &same_zone, &objections) {
-                Some(known) => risks = known,
-                None => self.not_judged.push(name.clone()),
-            }
+            risks = Risks::of(survey, choice, &same_zone, &objections);
         }
 
         let cost = cost_of_all_bytes(survey, name);
@@ -162,42 +161,52 @@ impl Comparison {
 impl Outcome {
     /// The number of Services with any risk.
     pub fn at_risk(&self) -> usize {
-        self.at_risk_if_pod_lost.len() + self.at_risk_by_connections.len()
+        self.at_risk_at_once.len()
+            + self.at_risk_if_pod_lost.len()
+            + self.at_risk_by_connections.len()
     }
 
     fn add_risk(&mut self, service: &Arc<str>, risks: Risks, hints: Hints) {
-        match hints {
-            Hints::OfKubernetes if risks.if_pod_lost => {
-                self.at_risk_if_pod_lost.push(service.clone());
+        let list = match (hints, risks.filling) {
+            (Hints::OfKubernetes, Some(Filling::AtOnce)) => &mut self.at_risk_at_once,
+            (Hints::OfKubernetes, Some(Filling::IfPodLost)) => &mut self.at_risk_if_pod_lost,
+            (Hints::OfKubernetes | Hints::Protected, _) if risks.by_connections => {
+                &mut self.at_risk_by_connections
             }
-            Hints::OfKubernetes | Hints::Protected if risks.by_connections => {
-                self.at_risk_by_connections.push(service.clone());
-            }
-            _ => {}
-        }
+            (Hints::OfKubernetes, _) if risks.is_unknown => &mut self.not_judged,
+            _ => return,
+        };
+        list.push(service.clone());
     }
 }
 
 impl Risks {
-    /// `None` if the load is unknown, or if only the unknown protocol could show a risk.
     fn of(
         survey: &Survey<'_>,
         choice: &Choice,
         same_zone: &UnderSameZone<'_>,
         objections: &[Objection],
-    ) -> Option<Self> {
-        let load = choice.measure(survey)?;
-        let in_one_pod = load.mean_with_threads * float(choice.row.ready_endpoints);
-        let is_quiet = fits_one_pod(in_one_pod / NET_TARGET);
-        let risks = Self {
-            if_pod_lost: same_zone.fills_a_pod(load),
-            by_connections: !is_quiet && objections.contains(&Objection::OpenConnections),
+    ) -> Self {
+        let Some(load) = choice.measure(survey) else {
+            return Self {
+                is_unknown: true,
+                ..Self::default()
+            };
         };
-        let may_stay_open = !is_quiet && objections.contains(&Objection::UnknownProtocol);
-        if may_stay_open && !risks.if_pod_lost && !risks.by_connections {
-            return None;
+        let pods = float(choice.row.ready_endpoints);
+        let outgrows_a_pod = |mean: f64| !fits_one_pod(mean * pods / NET_TARGET);
+        let stays_open = objections.contains(&Objection::OpenConnections);
+        let may_stay_open = stays_open || objections.contains(&Objection::UnknownProtocol);
+
+        // A risk that rests on a guess is neither claimed nor ruled out.
+        let is_guessed = (may_stay_open && outgrows_a_pod(load.mean))
+            || (load.assumes_one_thread && same_zone.fills_a_pod(load.mean).is_some());
+        let shows_no_peak = load.is_idle && !load.has_history;
+        Self {
+            filling: same_zone.fills_a_pod(load.mean_with_threads),
+            by_connections: stays_open && outgrows_a_pod(load.mean_with_threads),
+            is_unknown: is_guessed || shows_no_peak || load.is_busy(),
         }
-        Some(risks)
     }
 }
 

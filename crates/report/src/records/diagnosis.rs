@@ -213,7 +213,14 @@ fn flapping(run: &DryRun<'_>) -> Option<String> {
 fn unknown_load(run: &DryRun<'_>, row: &ServiceRow, load: &str) -> Option<&'static str> {
     const UNREAD_LIMITS: &str =
         "No problem is known, but the pods' CPU limits are unknown, so they may be full.";
-    if row.ready_endpoints == 0 && row.category != Category::Ineligible {
+    if run.lacks_permission_for_nodes() {
+        if run.before.iter().any(|it| it.has_zone_hints()) {
+            return Some(
+                "No problem is known. The Service has hints, which only the Nodes could confirm.",
+            );
+        }
+        Some("No problem is known. The Service has no hints, and only the Nodes could show why.")
+    } else if row.ready_endpoints == 0 && row.category != Category::Ineligible {
         Some("zonewise sees no ready endpoint of the Service.")
     } else if run.snapshot.capacity().frozen {
         Some("No problem is known, but most nodes are NotReady, so pods may be dead.")

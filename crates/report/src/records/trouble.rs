@@ -50,7 +50,7 @@ impl Trouble {
             Some(Self::Flapping)
         } else if dead_pods > 0 && run.is_proxied() {
             Some(Self::DeadPods(dead_pods))
-        } else if has_faulty_hints {
+        } else if has_faulty_hints && !run.lacks_permission_for_nodes() {
             Some(Self::FaultyHints)
         } else if is_unprotected && after.ready > 0 {
             Some(Self::Unprotected)

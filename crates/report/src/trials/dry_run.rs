@@ -378,6 +378,11 @@ impl<'a> DryRun<'a> {
             && !endpoints().any(EndpointRecord::is_ready)
     }
 
+    /// Whether the decision is withdrawn, because the user may not list the Nodes that it rests on.
+    pub fn lacks_permission_for_nodes(&self) -> bool {
+        self.gap == Some(Problem::ForbiddenNodes)
+    }
+
     pub fn lacks_routes(&self) -> bool {
         self.survey.lacks_routes
     }

@@ -84,7 +84,7 @@ export const cost = (amount) => (isSomething(amount) ? dollars(amount) : "$0");
  * What traffic between zones costs, and what hints save.
  * @param {Traffic} traffic
  * @param {Source | null | undefined} source
- * @param {number | null} [protection] what the Services cost on top whose zones borrow pods
+ * @param {number | null} [protection] what zonewise's hints cost on top, where they protect pods
  */
 function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...stages } }, source, protection) {
   if (pricePerGb === 0) return figure(COST, "$0", "Traffic between zones is free.");
@@ -98,7 +98,7 @@ function costFigure({ upperBound, pricePerGb, monthlyCost: { withoutHints, ...st
   return figure(label, cost(stages.now),
     pending !== "" && h("p", pending),
     isSomething(saved) && h("p", `${cost(withoutHints)} without hints, so they ${saved < 0 ? "add" : "save"} ${dollars(Math.abs(saved))}.`),
-    isSomething(protection) && h("p", `Protection costs ${cost(protection)}, while zones borrow pods.`));
+    isSomething(protection) && h("p", `Protecting pods costs ${cost(protection)}.`));
 }
 
 /**

@@ -19,8 +19,8 @@ use crate::cli::support::warn;
 /// The newest Events that a report has of each Service.
 const MAX_EVENTS: usize = 10;
 
-/// By `namespace/name`, the oldest first. A Service without Events is missing.
-pub(super) type Events = BTreeMap<String, Vec<PastEvent>>;
+/// By `namespace/name`, the oldest first. `None` if the user may not list them.
+pub(super) type Events = BTreeMap<String, Option<Vec<PastEvent>>>;
 
 #[derive(Serialize)]
 pub(super) struct PastEvent {
@@ -29,14 +29,18 @@ pub(super) struct PastEvent {
     message: String,
 }
 
-/// Takes one call for each of the `services`. A user who may not list Events gets none.
+/// Takes one call for each of the `services`.
 pub(super) async fn read(client: &Client, services: &[impl AsRef<str>]) -> Events {
     let mut all = Events::new();
     for service in services.iter().map(AsRef::as_ref) {
         match read_one(client, service).await {
-            Ok(events) if events.is_empty() => {}
-            Ok(events) => drop(all.insert(service.to_owned(), events)),
-            Err(ApiError::Forbidden(_) | ApiError::NotFound(_)) => {}
+            Ok(events) => {
+                all.insert(service.to_owned(), Some(events));
+            }
+            Err(error) if error.is_refusal() => {
+                all.insert(service.to_owned(), None);
+            }
+            Err(ApiError::NotFound(_)) => {}
             Err(error) => {
                 warn(&format!("the Events of {service} can't be read: {error}"));
                 break;
@@ -69,6 +73,13 @@ pub(super) fn print(out: &mut impl Write, all: &Events) -> io::Result<()> {
     for (service, events) in all {
         writeln!(out)?;
         wrapped(out, BOLD, &format!("Events of {service}"))?;
+        let Some(events) = events else {
+            paragraph(out, DIM, Indent::BLOCK, "You may not list Events.")?;
+            continue;
+        };
+        if events.is_empty() {
+            paragraph(out, PLAIN, Indent::BLOCK, "None of zonewise is left.")?;
+        }
         for event in events {
             let text = format!("{:.0}: {}", event.time, words::printable(&event.message));
             paragraph(out, PLAIN, Indent::BULLET, &text)?;

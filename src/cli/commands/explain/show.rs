@@ -9,8 +9,8 @@ use zonewise_hints::settings::Mode;
 use zonewise_hints::words;
 use zonewise_load::Health;
 use zonewise_report::{
-    Category, Depth, Filter, NetPreview, Report, ServiceReport, ServiceRow, Sort, Survey, Totals,
-    uneven_services,
+    CapacityReport, Category, Depth, Filter, NetPreview, Report, ServiceReport, ServiceRow, Sort,
+    Survey, Totals, uneven_services,
 };
 
 use super::fail_on::{self, Basis};
@@ -104,6 +104,7 @@ impl ExplainArgs {
                 render::wrapped(out, render::YELLOW, note)?;
             }
             print_mode(out, mode)?;
+            print_guess(out, &report.capacity)?;
             render::bypassed(out, listed.clone())?;
             render::losses(out, listed.clone())?;
             self.print_bytes(out, &report.totals, &basis)
@@ -184,6 +185,7 @@ impl ExplainArgs {
         } else {
             long_form::details(out, report)?;
         }
+        print_guess(out, &report.capacity)?;
         if is_wide {
             render::bypassed(out, rows)?;
         }
@@ -227,6 +229,15 @@ fn may_get_action(record: &ServiceReport) -> bool {
         Category::NotOptedIn | Category::Skipped | Category::Stripped | Category::LeftToKubernetes
     );
     may_opt_in && row.safety_net.is_none() && row.ready_endpoints > 1
+}
+
+/// A report that is saved to a file lacks the warning on standard error.
+fn print_guess(out: &mut impl Write, capacity: &CapacityReport) -> io::Result<()> {
+    if !capacity.is_guessed() {
+        return Ok(());
+    }
+    let note = "Without the Nodes, the zones' shares and the planned figures are a guess.";
+    render::wrapped(out, render::YELLOW, note)
 }
 
 /// Says so if zonewise does not apply its decisions.

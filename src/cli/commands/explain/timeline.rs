@@ -26,15 +26,24 @@ pub(super) fn timeline(
         paragraph(out, PLAIN, Indent::BLOCK, &text)?;
     }
     if timeline.changes.is_empty() {
-        let text = "This leader has changed nothing since then. It knows nothing of earlier times.";
-        paragraph(out, DIM, Indent::BLOCK, text)?;
+        paragraph(
+            out,
+            DIM,
+            Indent::BLOCK,
+            "This leader has changed nothing since then.",
+        )?;
     }
     for change in timeline.changes.iter().rev() {
         let style = if change.help { YELLOW } else { PLAIN };
         let text = format!("{}: {}", change.time.0, change.message);
         paragraph(out, style, Indent::BULLET, &text)?;
     }
-    Ok(())
+    paragraph(
+        out,
+        DIM,
+        Indent::BLOCK,
+        "This leader knows nothing of earlier times.",
+    )
 }
 
 fn about_spread(spread: &PresentSpread) -> String {
@@ -70,4 +79,31 @@ fn about_peak(timeline: &TimelineReport) -> Option<String> {
     Some(format!(
         "{sentence} In the same sample, the average pod used {mean}."
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_new_leader_says_since_when_it_knows() {
+        let report = json!({"since": "2026-01-05T12:00:00Z", "stepSeconds": 60, "points": [],
+            "sameSample": true, "changes": []});
+        let mut out = Vec::new();
+        timeline(
+            &mut out,
+            "shop/web",
+            &serde_json::from_value(report).unwrap(),
+        )
+        .unwrap();
+        let text = String::from_utf8(out).unwrap();
+        assert_eq!(
+            anstream::adapter::strip_str(&text).to_string(),
+            "\nTimeline of shop/web, since 2026-01-05T12:00:00Z\n  \
+             This leader has changed nothing since then.\n  \
+             This leader knows nothing of earlier times.\n"
+        );
+    }
 }

@@ -19,7 +19,6 @@ const ARRIVAL: &str =
 struct Row<'a> {
     name: &'static str,
     outcome: &'a Outcome,
-    not_judged: usize,
 }
 
 /// Prints nothing if hints apply to no Service.
@@ -60,82 +59,78 @@ pub(in crate::cli) fn print(
         for row in &rows {
             name_services(out, row)?;
         }
-        let names = list(&comparison.not_judged);
-        if !names.is_empty() {
-            let text = format!("Not judged, because their load or protocol is unknown: {names}.");
-            render::paragraph(out, render::PLAIN, Indent::HANGING, &text)?;
-        }
     }
     let conclusion = conclusion(comparison, is_wide);
     render::wrapped(out, render::PLAIN, &conclusion)
 }
 
 fn rows(comparison: &Comparison) -> Vec<Row<'_>> {
-    let row = |name, outcome| Row {
-        name,
-        outcome,
-        not_judged: 0,
-    };
+    let row = |name, outcome| Row { name, outcome };
     let mut rows = Vec::new();
     if differ(&comparison.without_hints, &comparison.today) {
         rows.push(row("no hints", &comparison.without_hints));
     }
     rows.push(row("today", &comparison.today));
-    rows.push(Row {
-        not_judged: comparison.not_judged.len(),
-        ..row(SAME_ZONE, &comparison.prefer_same_zone)
-    });
+    rows.push(row(SAME_ZONE, &comparison.prefer_same_zone));
     rows.push(row("this plan", &comparison.plan));
     rows
 }
 
-/// Whether their shares in zone read differently.
+/// Whether their shares in zone or their costs read differently.
 pub(super) fn differ(one: &Outcome, other: &Outcome) -> bool {
-    words::share(Some(one.in_zone)) != words::share(Some(other.in_zone))
+    let figures = |it: &Outcome| (words::share(Some(it.in_zone)), dollars(it.monthly_cost));
+    figures(one) != figures(other)
+}
+
+/// Each risk with its Services, its words in the table, and a sentence about it.
+fn risks(outcome: &Outcome) -> impl Iterator<Item = (&[Arc<str>], &'static str, &'static str)> {
+    let all = [
+        (&*outcome.at_risk_at_once, "at once", "a pod would be full"),
+        (
+            &*outcome.at_risk_if_pod_lost,
+            "if a pod is lost",
+            "a lost pod would fill another",
+        ),
+        (
+            &*outcome.at_risk_by_connections,
+            "by connections",
+            "open connections could fill a pod, unless you limit their age",
+        ),
+    ];
+    all.into_iter()
+        .filter(|(services, ..)| !services.is_empty())
 }
 
 fn at_risk(row: &Row<'_>) -> String {
-    let lost = row.outcome.at_risk_if_pod_lost.len();
-    let open = row.outcome.at_risk_by_connections.len();
-    match (lost, open) {
-        (0, 0) if row.not_judged > 0 => format!("{} not judged", row.not_judged),
-        (0, 0) => "0".to_owned(),
-        (_, 0) => format!("{lost} if a pod is lost"),
-        (0, _) => format!("{open} by open connections"),
-        _ => format!(
-            "{}: {lost} if a pod is lost, {open} by connections",
-            lost + open
-        ),
+    let parts = risks(row.outcome).map(|(services, risk, _)| format!("{} {risk}", services.len()));
+    let parts: Vec<String> = parts.collect();
+    match (&parts[..], row.outcome.not_judged.len()) {
+        ([], 0) => "0".to_owned(),
+        ([], not_judged) => format!("{not_judged} not judged"),
+        ([only], _) => only.clone(),
+        _ => format!("{}: {}", row.outcome.at_risk(), parts.join(", ")),
     }
 }
 
 fn name_services(out: &mut impl Write, row: &Row<'_>) -> io::Result<()> {
-    for (risk, services) in [
-        (
-            "a lost pod would fill another",
-            &row.outcome.at_risk_if_pod_lost,
-        ),
-        (
-            "open connections could fill a pod",
-            &row.outcome.at_risk_by_connections,
-        ),
-    ] {
-        if !services.is_empty() {
-            let text = format!("{}: {risk} of {}.", row.name, list(services));
-            render::paragraph(out, render::PLAIN, Indent::HANGING, &text)?;
-        }
+    let mut all = Vec::from_iter(risks(row.outcome).map(|(services, _, risk)| (services, risk)));
+    if !row.outcome.not_judged.is_empty() {
+        all.push((
+            &row.outcome.not_judged,
+            "not judged, because nothing shows their headroom",
+        ));
+    }
+    for (services, risk) in all {
+        let text = format!("{}, {risk}: {}.", row.name, services.join(", "));
+        render::paragraph(out, render::PLAIN, Indent::HANGING, &text)?;
     }
     Ok(())
-}
-
-fn list(services: &[Arc<str>]) -> String {
-    services.join(", ")
 }
 
 /// Whether the field is enough, and when a saving arrives. It is empty if nothing would change.
 fn conclusion(comparison: &Comparison, is_wide: bool) -> String {
     let field = &comparison.prefer_same_zone;
-    let not_judged = comparison.not_judged.len();
+    let not_judged = field.not_judged.len();
     let mut sentences = Vec::new();
     if field.at_risk() == 0 && not_judged == 0 {
         if gains(field, &comparison.without_hints) {
@@ -147,6 +142,9 @@ fn conclusion(comparison: &Comparison, is_wide: bool) -> String {
         ));
     } else if !is_wide {
         sentences.push("-o wide names those Services.".to_owned());
+    }
+    if comparison.today.at_risk() > comparison.plan.at_risk() {
+        sentences.push("Today's risks hold unless zonewise runs.".to_owned());
     }
     if gains(field, &comparison.today) || gains(&comparison.plan, &comparison.today) {
         sentences.push(ARRIVAL.to_owned());

@@ -13,7 +13,7 @@ const HEADING: &str = "These Services don't show their protocol. If one speaks o
                        and neither gRPC nor WebSockets, run its line and ask again.";
 
 /// The Services that the report names, unless it is wide.
-const MAX_SERVICES: usize = 2;
+const MAX_SERVICES: usize = 1;
 
 /// The largest gain comes first.
 fn all(answer: &Answer) -> Vec<(&ServiceAction, &ProtocolGain)> {

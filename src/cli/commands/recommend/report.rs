@@ -20,6 +20,9 @@ const MAX_ROWS: usize = 6;
 /// Of those, the rows for changes, if there are as many reasons as would fill the others.
 const MAX_CHANGES: usize = 4;
 
+/// The most rows for the Services that stay as they are.
+const MAX_REASONS: usize = 4;
+
 /// One Service that changes, or all that stay as they are for one reason.
 struct Row {
     name: String,
@@ -67,7 +70,7 @@ pub(in crate::cli) fn print_rows(
     }
 
     if !is_wide {
-        limit = MAX_ROWS - rows.len();
+        limit = (MAX_ROWS - rows.len()).min(MAX_REASONS);
     }
     let others = overflow(&mut reasons, limit).into_iter();
     let others: Vec<_> = others.flat_map(|it| it.0).collect();

@@ -31,14 +31,17 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer, is_wide: bool) -> io:
     let (unhinted, today) = (&comparison.without_hints, &comparison.today);
     if differ(unhinted, today) {
         let costs = unhinted.monthly_cost.zip(today.monthly_cost);
-        let saving = Gain {
-            in_zone: today.in_zone - unhinted.in_zone,
-            dollars: costs.map(|(unhinted, today)| unhinted - today),
+        let is_loss = today.in_zone < unhinted.in_zone;
+        let size = Gain {
+            in_zone: (today.in_zone - unhinted.in_zone).abs(),
+            dollars: costs.map(|(unhinted, today)| (unhinted - today).abs()),
         };
-        let amount = cell(saving, saving);
-        sentences.push(match saving.dollars {
-            Some(_) => format!("Today's hints save {amount} a month."),
-            None => format!("Today's hints keep {amount} more in zone."),
+        let amount = cell(size, size);
+        sentences.push(match (size.dollars, is_loss) {
+            (Some(_), false) => format!("Today's hints save {amount} a month."),
+            (Some(_), true) => format!("Today's hints add {amount} a month."),
+            (None, false) => format!("Today's hints keep {amount} more in zone."),
+            (None, true) => format!("Today's hints keep {amount} less in zone."),
         });
     }
     if report.total.uncounted.is_any() {
@@ -53,8 +56,9 @@ pub(super) fn print(out: &mut impl Write, answer: &Answer, is_wide: bool) -> io:
 
     if !comparison.protected.is_empty() {
         let text = format!(
-            "Protection costs {}: zones borrow pods in {}.",
+            "Protection costs {}. It evens the load of {}: {}.",
             rate(comparison.protection_cost),
+            words::count(comparison.protected.len(), "Service"),
             words::short_list(&comparison.protected)
         );
         render::wrapped(out, render::PLAIN, &text)?;
@@ -75,7 +79,9 @@ fn about_past(report: &SavingReport, stand_in: Option<&str>) -> Option<String> {
     let amount = cell(size, size);
     let is_cost = past.dollars.unwrap_or(past.in_zone) < 0.0;
     let result = match (past.dollars, stand_in) {
-        (Some(_), _) if is_cost => format!("Protection has cost {amount}"),
+        (Some(_), _) if is_cost => {
+            format!("Protection has cost {amount} more than zonewise has saved")
+        }
         (None, _) if is_cost => format!("Protection has kept {amount} less in zone"),
         (Some(_), _) => format!("zonewise itself has saved {amount}"),
         (None, Some(weights)) => {

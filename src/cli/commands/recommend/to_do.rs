@@ -8,6 +8,9 @@ use zonewise_report::{Gain, GainKind, Recommendation, ServiceAction};
 use super::savings::cell;
 use crate::cli::render::{self, Column, Overflow, Table};
 
+/// The plan's own changes come first, and the report must fit a screen.
+const MAX_BESIDE_CHANGES: usize = 3;
+
 struct Task {
     work: &'static str,
     gain: Gain,
@@ -117,7 +120,10 @@ pub(super) fn print(
     recommendation: &Recommendation,
     is_wide: bool,
 ) -> io::Result<()> {
-    let tasks = tasks(recommendation);
+    let mut tasks = tasks(recommendation);
+    if !is_wide && recommendation.has_changes() {
+        tasks.truncate(MAX_BESIDE_CHANGES);
+    }
     let Some(largest) = tasks.first() else {
         return Ok(());
     };

@@ -40,8 +40,8 @@ impl Refusals {
         let mut warnings = Vec::new();
         if self.hides_nodes() {
             warnings.push(
-                "you may not list nodes, so the zones count as equal; the shares in zone are a \
-                 guess, and failed nodes go unnoticed"
+                "you may not list nodes, so this report takes the zones of this namespace's pods \
+                 for all zones, and for equal; failed nodes go unnoticed"
                     .to_owned(),
             );
         }

@@ -30,7 +30,13 @@ impl SeenZones {
     }
 
     /// Gives the cluster a Node for each of the names.
-    pub(super) fn store(self, writer: &mut Writer) {
+    pub(super) fn store(mut self, writer: &mut Writer) {
+        // That the pods run in one zone says nothing about the cluster.
+        for unseen in ["other-zones", "more-zones"] {
+            if self.0.len() < 2 {
+                self.0.entry(unseen.into()).or_default();
+            }
+        }
         let now = Timestamp::now();
         writer.begin(Resource::Nodes);
         for (zone, mut nodes) in self.0 {

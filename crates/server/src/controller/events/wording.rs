@@ -8,6 +8,7 @@ use zonewise_hints::settings::Settings;
 use super::EventState;
 
 const OPT_OUT: &str = "To opt out, annotate the Service with zonewise.dev/mode=Off.";
+const NOT_IF_SLOW: &str = "Do not do that while it is slow.";
 
 /// Says that zonewise has begun to write the hints of the `service`, why, and with which effect.
 pub(crate) fn first_hints(cluster: &Cluster, settings: &Settings, service: &str) -> String {
@@ -38,13 +39,12 @@ pub(super) fn explained(state: &EventState, facts: &str) -> String {
     let sentences = facts.trim_end_matches('.');
     match state {
         EventState::Enabled => format!("{sentences}. {OPT_OUT}"),
-        EventState::StartEnded => format!(
-            "zonewise has measured this Service's load, and now keeps as much traffic in its zone \
-             as the pods' CPU allows. {sentences}. {OPT_OUT}"
-        ),
-        EventState::WeightsChanged(_) => {
-            format!("zonewise has changed which pods serve each zone. {sentences}. {OPT_OUT}")
+        EventState::StartEnded => {
+            format!(
+                "zonewise has finished its first steps for this Service. {sentences}. {OPT_OUT} {NOT_IF_SLOW}"
+            )
         }
+        EventState::WeightsChanged(_) => format!("{sentences}. {OPT_OUT} {NOT_IF_SLOW}"),
         EventState::BorrowingStarted => format!(
             "The pods of a zone were about to run out of CPU, so zonewise sends some of its traffic \
              to other zones. {sentences}. More pods in that zone end this. So does \

@@ -7,6 +7,7 @@ use zonewise_hints::cluster::metadata::tuning::Tuning;
 use zonewise_hints::cluster::usage::utilization::Basis;
 use zonewise_hints::decide::repair::priority::Priority;
 use zonewise_hints::planner::entries::rounded_weights;
+use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::zone_weights::ZoneWeights;
 use zonewise_hints::words;
 use zonewise_load::{Change, ChangeCause};
@@ -178,7 +179,7 @@ impl LoopChange {
             changes.push(format!(
                 "a pod may get up to {new}% more traffic than the average"
             ));
-        } else if new != old {
+        } else if new != old && self.spreads[1] < EVEN {
             changes.push("the threshold is back at its configured value".to_owned());
         }
         if changes.is_empty() {
