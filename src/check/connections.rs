@@ -194,8 +194,9 @@ fn finding(tally: Option<&Tally>, node: &str, zone: &str) -> Finding {
 
 fn ignored_advice(node: &str) -> String {
     format!(
-        "with kube-proxy, restart it on {node}, because 1.34 to 1.37.2 can miss the node's zone at their start; with \
-         Cilium, enable loadBalancer.serviceTopology, unless your cloud manages it; for others, see {}",
+        "with kube-proxy, restart it on {node}, because 1.34 to 1.37 can miss the node's zone at their start \
+         (fixed in 1.35.11, 1.36.7 and 1.37.3); with Cilium, enable loadBalancer.serviceTopology, unless your cloud \
+         manages it; for others, see {}",
         doc_url!("data-planes.md#data-planes")
     )
 }
