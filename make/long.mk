@@ -16,7 +16,7 @@ full-size: need-rust $(CONTROLPLANE) ## Run five scenarios of test-cluster at fu
 	@grep -q '$(words $(FULL_SIZE)) passed' $(TARGET)/full-size.log
 
 .PHONY: compat
-compat: need-rust $(CONTROLPLANE) $(HELM) $(KUSTOMIZE) $(foreach it,$(VERSIONS),$(call components_of,$(it))) ## Test on Kubernetes 1.33, 1.35 and 1.37 (or VERSIONS=v1.35.12)
+compat: need-rust $(CONTROLPLANE) $(HELM) $(KUSTOMIZE) $(foreach it,$(VERSIONS),$(call components_of,$(it))) ## Test on Kubernetes 1.33, 1.35 and 1.38 (or VERSIONS=v1.35.12)
 	@$(CLUSTER_ENV) tests/compat.sh $(TARGET) $(foreach it,$(VERSIONS),$(it)=$(abspath $(call components_of,$(it))))
 
 .PHONY: traffic

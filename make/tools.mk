@@ -4,7 +4,7 @@
 CACHE := .cache
 SHA256 := $(shell command -v sha256sum || echo shasum -a 256)
 
-KUBERNETES := v1.37.3
+KUBERNETES := v1.38.0
 CONTROLPLANE_SOURCES := $(wildcard tests/controlplane/*.go) tests/controlplane/go.mod tests/controlplane/go.sum
 # Without these flags the API server reports v0.0.0, which fails the chart's kubeVersion.
 version_ldflags = -s -w $(foreach it,gitVersion=$(1) gitMajor=1 gitMinor=$(word 2,$(subst ., ,$(1))),-X k8s.io/component-base/version.$(it))
@@ -28,7 +28,7 @@ MACOS := aarch64-apple-darwin
 WINDOWS := x86_64-pc-windows-msvc
 
 # Tools of the chart. Helm 4.2 can wait without end for the deletion of a hook, so 4.3 is worth a build where no package has it.
-HELM := $(CACHE)/helm/v4.3.1/helm
+HELM := $(CACHE)/helm/v4.3.3/helm
 HELM_3 := $(CACHE)/helm/v3.19.0/helm
 HELM_DOCS := $(CACHE)/helm-docs/v1.14.2/helm-docs
 # The control plane's kubectl has Kustomize 5.8, which treats the objects of a chart differently.

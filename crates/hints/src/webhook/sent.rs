@@ -13,7 +13,7 @@ use super::json::{Reader, Result};
 use crate::cluster::parse::loose::{Loose, Text};
 use crate::cluster::parse::wire::{Endpoint, EndpointSlice, Metadata, Port};
 
-// The limits of Kubernetes 1.37 (pkg/apis/discovery/validation).
+// The limits of Kubernetes 1.38 (pkg/apis/discovery/validation).
 const MAX_ENDPOINTS: usize = 1000;
 const MAX_PORTS: usize = 20_000;
 

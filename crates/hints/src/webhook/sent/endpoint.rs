@@ -7,7 +7,7 @@ use crate::cluster::parse::loose::{FirstItem, Loose, Text};
 use crate::cluster::parse::wire::{Conditions, Endpoint, HintName, Hints, TargetRef};
 use crate::webhook::json::{Reader, Result, plain_string_after};
 
-// The limits of Kubernetes 1.37 (pkg/apis/discovery/validation).
+// The limits of Kubernetes 1.38 (pkg/apis/discovery/validation).
 pub(super) const MAX_ADDRESSES: usize = 100;
 pub(super) const MAX_HINTS: usize = 8;
 
