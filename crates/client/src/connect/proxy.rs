@@ -1,7 +1,8 @@
 //! Whether a connection uses a proxy, by the rules of Go's `httpproxy`, and the tunnel through it.
 //!
-//! kube 5.0 matches `NO_PROXY` against the proxy's address instead of the server's, and sends no
-//! SOCKS5 login. hyper-util's `Matcher` has no rules for ports, `*.` or loopback.
+//! kube 5.3 keeps its rules for `NO_PROXY` private, so they can't serve Prometheus or an OIDC
+//! issuer. It refuses an empty entry, and sends no SOCKS5 login. hyper-util's `Matcher` has no
+//! rules for ports, `*.` or loopback.
 
 use std::future::ready;
 use std::io;
