@@ -128,7 +128,8 @@ impl<'a> Advice<'a> {
         advice.overloaded_region = overloaded_region(run, after);
 
         let tries_changes = depth >= Depth::Remedies;
-        if tries_changes {
+        // Guessed zones show no place for a pod.
+        if tries_changes && !run.has_guessed_nodes {
             advice.collect_demands(load);
             advice.collect_suggestions(now, after);
         }

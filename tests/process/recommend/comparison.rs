@@ -165,6 +165,37 @@ fn kubernetes_hints_are_a_risk_today_unless_the_net_is_known_to_run() {
 }
 
 #[test]
+fn protection_vouches_only_for_what_lending_pods_can_help() {
+    let web = |millicores| Workload::new("shop/web", TWO_EACH, millicores).in_same_zone();
+    let mut unsampled = web(300).objects();
+    unsampled.retain(|it| it["kind"] != "PodMetrics");
+    for (objects, not_judged) in [
+        (unsampled, json!(["shop/web"])),
+        (web(990).objects(), json!(["shop/web"])),
+        (grpc(web(0)).objects(), json!(["shop/web"])),
+        (web(0).objects(), json!([])),
+    ] {
+        let report = recommend(&cluster(&objects, &[]), "");
+        assert_eq!(report["comparison"]["plan"]["notJudged"], not_judged);
+    }
+}
+
+#[test]
+fn a_row_shows_its_risks_beside_what_is_not_judged() {
+    let api = grpc(Workload::new("shop/api", TWO_EACH, 300).in_same_zone());
+    let idle = grpc(Workload::new("shop/idle", TWO_EACH, 0).in_same_zone());
+    let folder = cluster(&[], &[api, idle]);
+    let text = in_one_line(&output(&folder, ""));
+    assert_eq!(
+        text.matches("1 by connections; 1 not judged").count(),
+        3,
+        "{text}"
+    );
+    let api = &recommend(&folder, "shop/api")["services"][0];
+    assert_eq!(api["reason"], "hints on open connections");
+}
+
+#[test]
 fn the_field_is_enough_only_if_every_service_is_known_to_be_safe() {
     const ENOUGH: &str = "PreferSameZone is enough";
     let says_enough =

@@ -152,7 +152,7 @@ fn the_report_says_that_a_service_is_done_or_starting() {
         .with_even_hints()
         .storing(EVEN_WEIGHTS, "spread=100,cause=start");
     for (web, state) in [
-        (done, "1 Service are as they should be"),
+        (done, "1 Service stay as they are"),
         (starting, "zonewise is starting 1 Service"),
         (Workload::new("shop/web", [1, 0, 0], 100), "no safe change"),
     ] {

@@ -131,4 +131,19 @@ async fn pods_in_one_zone_say_nothing_about_the_cluster() {
         "{report}"
     );
     assert!(report.contains("are a guess"), "{report}");
+    for claim in ["All is well", "add 1 pod", "Moving pods"] {
+        assert!(!report.contains(claim), "{report}");
+    }
+}
+
+#[tokio::test]
+async fn the_list_shows_a_full_pod_under_hints_that_need_nodes() {
+    let mut web = Workload::new("shop/web", [4, 2, 2], 990).annotated(TOPOLOGY_MODE, "Auto");
+    web.hint_own_zones();
+    let output = as_team(&[web], "explain -n shop").await;
+    let report = in_one_line(stdout(&output));
+    assert!(
+        report.contains("a pod is overloaded; input lacks Nodes"),
+        "{report}"
+    );
 }

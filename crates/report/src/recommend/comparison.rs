@@ -25,6 +25,7 @@ use crate::lists::list::is_local;
 use crate::preview::assumption::with_field;
 use crate::preview::{Filling, UnderSameZone};
 use crate::records::category::Category;
+use crate::records::row::ServiceRow;
 use crate::safety_net::NetState;
 
 /// The key `comparison` of the JSON output.
@@ -61,7 +62,7 @@ pub struct Outcome {
     pub at_risk_if_pod_lost: Vec<Arc<str>>,
     /// The other Services whose clients keep connections that could fill a pod.
     pub at_risk_by_connections: Vec<Arc<str>>,
-    /// The Services with Kubernetes' own hints that show neither a risk nor headroom.
+    /// The Services with hints that show neither a risk nor headroom.
     pub not_judged: Vec<Arc<str>>,
 }
 
@@ -70,7 +71,10 @@ pub struct Outcome {
 struct Risks {
     filling: Option<Filling>,
     by_connections: bool,
+    /// Whether Kubernetes' own hints may fill a pod.
     is_unknown: bool,
+    /// The same, although zonewise lends pods. That needs samples, spare CPU and new connections.
+    is_unknown_if_protected: bool,
 }
 
 /// Which hints a Service has under one choice.
@@ -174,6 +178,7 @@ impl Outcome {
                 &mut self.at_risk_by_connections
             }
             (Hints::OfKubernetes, _) if risks.is_unknown => &mut self.not_judged,
+            (Hints::Protected, _) if risks.is_unknown_if_protected => &mut self.not_judged,
             _ => return,
         };
         list.push(service.clone());
@@ -190,24 +195,32 @@ impl Risks {
         let Some(load) = choice.measure(survey) else {
             return Self {
                 is_unknown: true,
+                is_unknown_if_protected: true,
                 ..Self::default()
             };
         };
-        let pods = float(choice.row.ready_endpoints);
-        let outgrows_a_pod = |mean: f64| !fits_one_pod(mean * pods / NET_TARGET);
         let stays_open = objections.contains(&Objection::OpenConnections);
         let may_stay_open = stays_open || objections.contains(&Objection::UnknownProtocol);
 
         // A risk that rests on a guess is neither claimed nor ruled out.
-        let is_guessed = (may_stay_open && outgrows_a_pod(load.mean))
-            || (load.assumes_one_thread && same_zone.fills_a_pod(load.mean).is_some());
+        let fills_one_thread =
+            load.assumes_one_thread && same_zone.fills_a_pod(load.mean).is_some();
         let shows_no_peak = load.is_idle && !load.has_history;
+        let is_unknown_if_protected = load.is_busy()
+            || (may_stay_open && outgrows_a_pod(load.mean, &choice.row))
+            || (stays_open && shows_no_peak);
         Self {
             filling: same_zone.fills_a_pod(load.mean_with_threads),
-            by_connections: stays_open && outgrows_a_pod(load.mean_with_threads),
-            is_unknown: is_guessed || shows_no_peak || load.is_busy(),
+            by_connections: stays_open && outgrows_a_pod(load.mean_with_threads, &choice.row),
+            is_unknown: is_unknown_if_protected || fills_one_thread || shows_no_peak,
+            is_unknown_if_protected,
         }
     }
+}
+
+/// Whether one pod could not carry all connections. `mean` is the average pod's share of its capacity.
+pub(super) fn outgrows_a_pod(mean: f64, row: &ServiceRow) -> bool {
+    !fits_one_pod(mean * float(row.ready_endpoints) / NET_TARGET)
 }
 
 fn would_follow_the_field(survey: &Survey<'_>, choice: &Choice, objections: &[Objection]) -> bool {

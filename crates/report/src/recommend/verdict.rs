@@ -19,6 +19,7 @@ use crate::preview::{NoForecast, PeakLoad};
 use crate::records::row::ServiceRow;
 
 pub(super) const OPTED_OUT: &str = "opted out";
+pub(super) const AGE_LIMIT: &str = "a limit on their age";
 pub(super) const MORE_CPU: &str = "more pods or CPU";
 
 /// Why a Service has no action, where a report must say more than its reason.

@@ -270,6 +270,9 @@ fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
             "some Ingresses or routes can't be read. If one names the Service, its traffic may \
              bypass the hints."
         }
+        _ if run.has_guessed_nodes && run.overall.params.is_some() => {
+            "only the Nodes could confirm the hints."
+        }
         _ if row.uneven => {
             return "All is well. The load is uneven, but every pod has headroom.".into();
         }

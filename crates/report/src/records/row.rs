@@ -253,6 +253,9 @@ impl ServiceRow {
             details.decision = Verdict::Kept;
             details.reason = Some(ReasonName::IncompleteInput.as_str().into());
             details.why = gaps::brief(gap).into();
+            if trouble == Some(Trouble::Overload) {
+                details.why.insert_str(0, "a pod is overloaded; ");
+            }
             details.without_hints = QualityReport::default();
             details.now = QualityReport::default();
             details.uncounted_in_zone = None;

@@ -69,6 +69,8 @@ pub(crate) struct DryRun<'a> {
     pub has_skipped_object: bool,
     /// Whether the user may read only the Service's own namespace.
     pub lacks_other_namespaces: bool,
+    /// Whether the zones of the slices stand in for the Nodes, which the user may not list.
+    pub has_guessed_nodes: bool,
 }
 
 impl<'a> DryRun<'a> {
@@ -111,6 +113,7 @@ impl<'a> DryRun<'a> {
             gap: None,
             has_skipped_object: false,
             lacks_other_namespaces: false,
+            has_guessed_nodes: false,
         };
 
         let name = if service.is_empty() {

@@ -31,6 +31,7 @@ impl<'a> Gaps<'a> {
         run.has_skipped_object = self.has_skipped_object(run);
         run.missing = self.find(run);
         run.lacks_other_namespaces = self.only_namespace.is_some();
+        run.has_guessed_nodes = self.has_guessed_nodes;
         if run.overall.params.is_none() || run.overall.verdict() == Verdict::Kept {
             return;
         }

@@ -19,7 +19,7 @@ use crate::cli::support::warn;
 /// The newest Events that a report has of each Service.
 const MAX_EVENTS: usize = 10;
 
-/// By `namespace/name`, the oldest first. `None` if the user may not list them.
+/// By `namespace/name`, the oldest first. `None` if they can't be read.
 pub(super) type Events = BTreeMap<String, Option<Vec<PastEvent>>>;
 
 #[derive(Serialize)]
@@ -31,16 +31,17 @@ pub(super) struct PastEvent {
 
 /// Takes one call for each of the `services`.
 pub(super) async fn read(client: &Client, services: &[impl AsRef<str>]) -> Events {
-    let mut all = Events::new();
-    for service in services.iter().map(AsRef::as_ref) {
+    let names = services.iter().map(AsRef::as_ref);
+    let mut all: Events = names.clone().map(|it| (it.to_owned(), None)).collect();
+    for service in names {
         match read_one(client, service).await {
             Ok(events) => {
                 all.insert(service.to_owned(), Some(events));
             }
-            Err(error) if error.is_refusal() => {
-                all.insert(service.to_owned(), None);
+            Err(error) if error.is_refusal() => {}
+            Err(ApiError::NotFound(_)) => {
+                all.remove(service);
             }
-            Err(ApiError::NotFound(_)) => {}
             Err(error) => {
                 warn(&format!("the Events of {service} can't be read: {error}"));
                 break;
@@ -74,11 +75,12 @@ pub(super) fn print(out: &mut impl Write, all: &Events) -> io::Result<()> {
         writeln!(out)?;
         wrapped(out, BOLD, &format!("Events of {service}"))?;
         let Some(events) = events else {
-            paragraph(out, DIM, Indent::BLOCK, "You may not list Events.")?;
+            let text = "You may not list Events, or the API server has failed.";
+            paragraph(out, DIM, Indent::BLOCK, text)?;
             continue;
         };
         if events.is_empty() {
-            paragraph(out, PLAIN, Indent::BLOCK, "None of zonewise is left.")?;
+            paragraph(out, PLAIN, Indent::BLOCK, "No Event of zonewise is stored.")?;
         }
         for event in events {
             let text = format!("{:.0}: {}", event.time, words::printable(&event.message));

@@ -104,11 +104,15 @@ fn risks(outcome: &Outcome) -> impl Iterator<Item = (&[Arc<str>], &'static str, 
 fn at_risk(row: &Row<'_>) -> String {
     let parts = risks(row.outcome).map(|(services, risk, _)| format!("{} {risk}", services.len()));
     let parts: Vec<String> = parts.collect();
-    match (&parts[..], row.outcome.not_judged.len()) {
-        ([], 0) => "0".to_owned(),
-        ([], not_judged) => format!("{not_judged} not judged"),
-        ([only], _) => only.clone(),
+    let known = match &parts[..] {
+        [] => "0".to_owned(),
+        [only] => only.clone(),
         _ => format!("{}: {}", row.outcome.at_risk(), parts.join(", ")),
+    };
+    match row.outcome.not_judged.len() {
+        0 => known,
+        not_judged if parts.is_empty() => format!("{not_judged} not judged"),
+        not_judged => format!("{known}; {not_judged} not judged"),
     }
 }
 
@@ -130,16 +134,11 @@ fn name_services(out: &mut impl Write, row: &Row<'_>) -> io::Result<()> {
 /// Whether the field is enough, and when a saving arrives. It is empty if nothing would change.
 fn conclusion(comparison: &Comparison, is_wide: bool) -> String {
     let field = &comparison.prefer_same_zone;
-    let not_judged = field.not_judged.len();
     let mut sentences = Vec::new();
-    if field.at_risk() == 0 && not_judged == 0 {
+    if field.at_risk() == 0 && field.not_judged.is_empty() {
         if gains(field, &comparison.without_hints) {
             sentences.push(ENOUGH.to_owned());
         }
-    } else if !is_wide && field.at_risk() > 0 && not_judged > 0 {
-        sentences.push(format!(
-            "-o wide names those Services, and {not_judged} that it can't judge."
-        ));
     } else if !is_wide {
         sentences.push("-o wide names those Services.".to_owned());
     }

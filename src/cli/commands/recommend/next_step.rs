@@ -131,7 +131,7 @@ impl Answer {
         }
         if self.count(WhyNoAction::Done) > 0 {
             let done = services(WhyNoAction::Done);
-            sentences.push(format!("The hints of {done} are as they should be."));
+            sentences.push(format!("The hints of {done} stay as they are."));
         }
         if self.count(WhyNoAction::NoData) > 0 {
             let unknown = services(WhyNoAction::NoData);
@@ -163,7 +163,7 @@ impl Answer {
         }
         let mut services = self.recommendation.services.iter();
         let mut version = None;
-        if services.any(|it| it.needs_safe_start) {
+        if self.recommendation.has_changes() && services.any(|it| it.needs_safe_start) {
             version = caveats::of_version(&self.view);
         }
         let condition = match self.view.surveyor.installation.health {

@@ -149,7 +149,7 @@ fn rate(gain: Gain, stand_in: Option<&str>) -> String {
     let amount = cell(gain, gain);
     match (gain.dollars, stand_in) {
         (Some(_), _) => format!("{amount} a month"),
-        (None, Some(weights)) => format!("{amount} ({weights})"),
+        (None, Some(weights)) => format!("{amount} in zone ({weights})"),
         (None, None) => format!("{amount} of the traffic"),
     }
 }

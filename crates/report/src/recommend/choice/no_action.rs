@@ -1,11 +1,13 @@
 //! A Service that no action would help shows the verdict of `explain`.
 
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::planner::reason::ReasonName;
 use zonewise_hints::words::share;
 
 use super::{FEW_PODS, Subject, UNPROTECTED, fine};
 use crate::advice::findings::INVALID_ANNOTATION;
-use crate::recommend::verdict::{ActionVerdict, MORE_CPU, WhyNoAction};
+use crate::recommend::comparison::outgrows_a_pod;
+use crate::recommend::verdict::{AGE_LIMIT, ActionVerdict, MORE_CPU, WhyNoAction};
 use crate::records::category::Category;
 use crate::records::diagnosis::{Condition, Diagnosis};
 use crate::records::trouble::Trouble;
@@ -49,8 +51,29 @@ impl Subject<'_> {
             Condition::NotMeasured => {
                 ActionVerdict::held_back(WhyNoAction::Done, "its headroom is unknown", message)
             }
+            Condition::Healthy if self.connections_could_fill_a_pod() => {
+                let message = format!(
+                    "{message} But a port suggests connections that stay open, and one pod could \
+                     not carry them all. Limit their age, as in docs/connections.md."
+                );
+                ActionVerdict {
+                    remedy: Some(AGE_LIMIT),
+                    ..ActionVerdict::held_back(
+                        WhyNoAction::Done,
+                        "hints on open connections",
+                        message,
+                    )
+                }
+            }
             Condition::Healthy => fine(message),
         }
+    }
+
+    fn connections_could_fill_a_pod(&self) -> bool {
+        self.objections.contains(&Objection::OpenConnections)
+            && self
+                .measure()
+                .is_ok_and(|load| outgrows_a_pod(load.mean_with_threads, self.row))
     }
 
     fn diagnosis(&self) -> Option<Diagnosis> {

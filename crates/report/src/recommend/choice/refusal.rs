@@ -10,7 +10,7 @@ use super::{IGNORED, Subject};
 use crate::advice::findings::{KAFKA, code_of};
 use crate::advice::output::DoubtReport;
 use crate::preview::outlook::keeps_only_grpc;
-use crate::recommend::verdict::ActionVerdict;
+use crate::recommend::verdict::{AGE_LIMIT, ActionVerdict};
 
 impl Subject<'_> {
     /// The verdict on a Service that may not get Overlap.
@@ -118,7 +118,7 @@ impl Subject<'_> {
             message = format!("{message} {obstacle}");
         }
         ActionVerdict {
-            remedy: Some("a limit on their age"),
+            remedy: Some(AGE_LIMIT),
             ..ActionVerdict::none("open connections", message)
         }
     }

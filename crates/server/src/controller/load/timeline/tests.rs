@@ -223,7 +223,7 @@ fn a_return_of_everything_repeats_no_phrase() {
     record.set_weights(&weights, false);
     let message = record.report().message;
     assert_eq!(message.matches(", and ").count(), 2, "{message}");
-    assert_eq!(message.matches("again").count(), 1, "{message}");
+    assert!(!message.contains("again"), "{message}");
 }
 
 /// The rest of 1 KiB is for the names of pods, and for the map of the timelines.
