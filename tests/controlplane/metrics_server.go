@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	genericapiserver "k8s.io/apiserver/pkg/server"
+	"k8s.io/apiserver/pkg/server/signals"
 	"k8s.io/component-base/cli"
 	metricsserver "sigs.k8s.io/metrics-server/cmd/metrics-server/app"
 )
@@ -40,7 +40,7 @@ spec:
 
 // runMetricsServer is metrics-server's own main function, which its module does not export.
 func runMetricsServer() {
-	os.Exit(cli.Run(metricsserver.NewMetricsServerCommand(genericapiserver.SetupSignalHandler())))
+	os.Exit(cli.Run(metricsserver.NewMetricsServerCommand(signals.SetupSignalHandler())))
 }
 
 // writeFrontProxy writes the certificates of the aggregation layer, and returns the API server's arguments for it.
