@@ -149,19 +149,7 @@ func startControllers(components *processes, o *options, files *files, kubeletPo
 	if !o.kwok {
 		return nil
 	}
-	stages, err := writeStages(o.dir)
-	if err != nil {
-		return err
-	}
-	return components.start("kwok", []string{
-		"--kubeconfig", files.adminKubeconfig,
-		"--config", stages,
-		"--manage-nodes-with-label-selector", "!" + unmanagedLabel,
-		// The API server reaches the kubelet of every node at this address.
-		"--server-address", fmt.Sprintf("127.0.0.1:%d", kubeletPort),
-		"--node-name", "localhost", "--node-port", fmt.Sprint(kubeletPort),
-		"--enable-crds", "PortForward",
-	})
+	return components.start("kwok", []string{files.adminKubeconfig, fmt.Sprint(kubeletPort)})
 }
 
 // create posts an object in YAML to the URL of its collection.
