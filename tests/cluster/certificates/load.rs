@@ -13,7 +13,7 @@ use tokio::time::interval;
 use super::env::CertEnv;
 use crate::support::endpoint::spread;
 use crate::support::objects;
-use crate::support::wait::rises_by;
+use crate::support::wait::{eventually, rises_by};
 
 fn is_hinted(slice: &EndpointSlice) -> Result<(), String> {
     let mut endpoints = slice.endpoints.iter();
@@ -37,20 +37,36 @@ fn pause() -> Duration {
 
 impl Load {
     pub async fn begin(env: &CertEnv) -> Self {
-        let (ended, written) = (Arc::default(), Arc::default());
-        let mut writers = Vec::new();
-        for number in 0..WRITERS {
-            let name = format!("loaded-{number}");
-            env.apply_service(&name).await;
-            let slices: Api<EndpointSlice> = env.api();
+        let names = Vec::from_iter((0..WRITERS).map(|number| format!("loaded-{number}")));
+        let slices: Api<EndpointSlice> = env.api();
+        for (number, name) in names.iter().enumerate() {
+            env.apply_service(name).await;
             let _ = slices
-                .delete(&name, &kube::api::DeleteParams::default())
+                .delete(name, &kube::api::DeleteParams::default())
                 .await;
             let endpoints = spread(&format!("10.8.{number}"), [3, 3, 3]);
-            let slice = objects::slice(&name, &name, &endpoints, &[]);
+            let slice = objects::slice(name, name, &endpoints, &[]);
             let created = slices.create(&PostParams::default(), &slice).await;
             created.expect("the slice is created");
-            let writer = write(slices, name, Arc::clone(&ended), Arc::clone(&written));
+        }
+        // A slice without an owner gets hints only from a replica that has cached it.
+        eventually("the replicas know the slices", async || {
+            for turn in 0..2 * WRITERS {
+                write_once(&slices, &names[turn % WRITERS], turn).await?;
+            }
+            Ok(())
+        })
+        .await;
+
+        let (ended, written) = (Arc::default(), Arc::default());
+        let mut writers = Vec::new();
+        for name in names {
+            let writer = write(
+                slices.clone(),
+                name,
+                Arc::clone(&ended),
+                Arc::clone(&written),
+            );
             writers.push(tokio::spawn(writer));
         }
         Self {
@@ -92,14 +108,17 @@ async fn write(
         if ended.load(Ordering::Relaxed) {
             break;
         }
-        let patch = json!({"metadata": {"annotations": {"zonewise.test/turn": turn.to_string()}}});
-        let (parameters, patch) = (PatchParams::default(), Patch::Merge(patch));
-        let fault = match slices.patch(&name, &parameters, &patch).await {
-            Ok(slice) => is_hinted(&slice).err(),
-            Err(error) => Some(error.to_string()),
-        };
+        let fault = write_once(&slices, &name, turn).await.err();
         faults.extend(fault.map(|fault| format!("{name}, write {turn}: {fault}")));
         written.fetch_add(1, Ordering::Relaxed);
     }
     faults
+}
+
+/// Fails unless the stored slice has hints.
+async fn write_once(slices: &Api<EndpointSlice>, name: &str, turn: usize) -> Result<(), String> {
+    let patch = json!({"metadata": {"annotations": {"zonewise.test/turn": turn.to_string()}}});
+    let (parameters, patch) = (PatchParams::default(), Patch::Merge(patch));
+    let stored = slices.patch(name, &parameters, &patch).await;
+    is_hinted(&stored.map_err(|error| error.to_string())?)
 }
