@@ -191,8 +191,21 @@ fn a_row_shows_its_risks_beside_what_is_not_judged() {
         3,
         "{text}"
     );
-    let api = &recommend(&folder, "shop/api")["services"][0];
-    assert_eq!(api["reason"], "hints on open connections");
+    for service in recommend(&folder, "")["services"].as_array().unwrap() {
+        assert_eq!(service["reason"], "hints on open connections");
+        assert!(!service["message"].to_string().contains("All is well"));
+    }
+}
+
+#[test]
+fn hints_that_change_no_route_are_no_risk_for_open_connections() {
+    let api = grpc(Workload::new("shop/api", [3, 0, 0], 400).in_same_zone());
+    let report = recommend(&cluster(&[], &[api]), "");
+    assert_ne!(report["services"][0]["reason"], "hints on open connections");
+    assert_eq!(
+        report["comparison"]["plan"]["atRiskByConnections"],
+        json!([])
+    );
 }
 
 #[test]

@@ -23,7 +23,7 @@ use crate::input::survey::Survey;
 use crate::lists::bypassed::bypass_caveat;
 use crate::lists::list::is_local;
 use crate::preview::assumption::with_field;
-use crate::preview::{Filling, UnderSameZone};
+use crate::preview::{Filling, PeakLoad, UnderSameZone};
 use crate::records::category::Category;
 use crate::records::row::ServiceRow;
 use crate::safety_net::NetState;
@@ -199,28 +199,49 @@ impl Risks {
                 ..Self::default()
             };
         };
-        let stays_open = objections.contains(&Objection::OpenConnections);
-        let may_stay_open = stays_open || objections.contains(&Objection::UnknownProtocol);
+        let connections = ConnectionRisk::of(load, &choice.row, objections);
 
         // A risk that rests on a guess is neither claimed nor ruled out.
         let fills_one_thread =
             load.assumes_one_thread && same_zone.fills_a_pod(load.mean).is_some();
-        let shows_no_peak = load.is_idle && !load.has_history;
-        let is_unknown_if_protected = load.is_busy()
-            || (may_stay_open && outgrows_a_pod(load.mean, &choice.row))
-            || (stays_open && shows_no_peak);
+        let is_unknown_if_protected = load.is_busy() || connections == ConnectionRisk::Unknown;
         Self {
             filling: same_zone.fills_a_pod(load.mean_with_threads),
-            by_connections: stays_open && outgrows_a_pod(load.mean_with_threads, &choice.row),
-            is_unknown: is_unknown_if_protected || fills_one_thread || shows_no_peak,
+            by_connections: connections == ConnectionRisk::Known,
+            is_unknown: is_unknown_if_protected || fills_one_thread || shows_no_peak(load),
             is_unknown_if_protected,
         }
     }
 }
 
-/// Whether one pod could not carry all connections. `mean` is the average pod's share of its capacity.
-pub(super) fn outgrows_a_pod(mean: f64, row: &ServiceRow) -> bool {
-    !fits_one_pod(mean * float(row.ready_endpoints) / NET_TARGET)
+/// Whether clients that keep their connections could fill a pod under hints.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ConnectionRisk {
+    None,
+    Unknown,
+    Known,
+}
+
+impl ConnectionRisk {
+    pub(super) fn of(load: &PeakLoad, row: &ServiceRow, objections: &[Objection]) -> Self {
+        let pods = float(row.ready_endpoints);
+        let outgrows_a_pod = |mean: f64| !fits_one_pod(mean * pods / NET_TARGET);
+        let stays_open = objections.contains(&Objection::OpenConnections);
+        let may_stay_open = stays_open || objections.contains(&Objection::UnknownProtocol);
+        if stays_open && outgrows_a_pod(load.mean_with_threads) {
+            Self::Known
+        } else if (may_stay_open && outgrows_a_pod(load.mean))
+            || (stays_open && shows_no_peak(load))
+        {
+            Self::Unknown
+        } else {
+            Self::None
+        }
+    }
+}
+
+fn shows_no_peak(load: &PeakLoad) -> bool {
+    load.is_idle && !load.has_history
 }
 
 fn would_follow_the_field(survey: &Survey<'_>, choice: &Choice, objections: &[Objection]) -> bool {

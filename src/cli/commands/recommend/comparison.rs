@@ -121,7 +121,7 @@ fn name_services(out: &mut impl Write, row: &Row<'_>) -> io::Result<()> {
     if !row.outcome.not_judged.is_empty() {
         all.push((
             &row.outcome.not_judged,
-            "not judged, because nothing shows their headroom",
+            "not judged, because nothing shows that they have headroom",
         ));
     }
     for (services, risk) in all {

@@ -1,12 +1,12 @@
 //! A Service that no action would help shows the verdict of `explain`.
 
-use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::planner::reason::ReasonName;
+use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::share;
 
 use super::{FEW_PODS, Subject, UNPROTECTED, fine};
 use crate::advice::findings::INVALID_ANNOTATION;
-use crate::recommend::comparison::outgrows_a_pod;
+use crate::recommend::comparison::ConnectionRisk;
 use crate::recommend::verdict::{AGE_LIMIT, ActionVerdict, MORE_CPU, WhyNoAction};
 use crate::records::category::Category;
 use crate::records::diagnosis::{Condition, Diagnosis};
@@ -51,29 +51,28 @@ impl Subject<'_> {
             Condition::NotMeasured => {
                 ActionVerdict::held_back(WhyNoAction::Done, "its headroom is unknown", message)
             }
-            Condition::Healthy if self.connections_could_fill_a_pod() => {
-                let message = format!(
-                    "{message} But a port suggests connections that stay open, and one pod could \
-                     not carry them all. Limit their age, as in docs/connections.md."
-                );
-                ActionVerdict {
-                    remedy: Some(AGE_LIMIT),
-                    ..ActionVerdict::held_back(
-                        WhyNoAction::Done,
-                        "hints on open connections",
-                        message,
-                    )
-                }
-            }
-            Condition::Healthy => fine(message),
+            Condition::Healthy => self.by_connections().unwrap_or_else(|| fine(message)),
         }
     }
 
-    fn connections_could_fill_a_pod(&self) -> bool {
-        self.objections.contains(&Objection::OpenConnections)
-            && self
-                .measure()
-                .is_ok_and(|load| outgrows_a_pod(load.mean_with_threads, self.row))
+    /// `None` unless its hints could let open connections fill a pod.
+    fn by_connections(&self) -> Option<ActionVerdict> {
+        if self.row.planned_in_zone? - self.row.without_hints.in_zone_share? < MIN_CHANGE {
+            return None;
+        }
+        let doubt = match ConnectionRisk::of(&self.measure().ok()?, self.row, &self.objections) {
+            ConnectionRisk::None => return None,
+            ConnectionRisk::Unknown => "nothing shows that one pod could carry them all",
+            ConnectionRisk::Known => "one pod could not carry them all",
+        };
+        let message = format!(
+            "No pod is overloaded now. Its clients may keep their connections, and {doubt}. Hints \
+             can't move those away from a full pod, so limit their age, as in docs/connections.md."
+        );
+        Some(ActionVerdict {
+            remedy: Some(AGE_LIMIT),
+            ..ActionVerdict::held_back(WhyNoAction::Done, "hints on open connections", message)
+        })
     }
 
     fn diagnosis(&self) -> Option<Diagnosis> {
