@@ -81,7 +81,7 @@ test("the demo's page has the figures of its sample", async () => {
   await open(priced);
   await shows(".totals .value", ["44%", "1", "3 Services", "$1,572"]);
   await shows(".totals > :not(:has(a)) p", ["33% without hints", "of 4 measured Services, in one sample", "The busiest pod is 102% above average.",
-    "$1,858 without hints, so they save $286."]);
+    "$1,857 without hints, so they save $286.", "Protecting pods costs $35."]);
   await shows(".recommend code", ["zonewise recommend"]);
   assert.doesNotMatch((await texts("main"))[0], /[Pp]ossible|all advice|Saves|[Ww]ould gain|By gain/);
   await shows(".notice b", ["The sample, after the rescue."]);
@@ -623,7 +623,7 @@ test("a remedy of the safety net has a command to copy", async (t) => {
 
 test("the demo's terminal and its page each say which moment and which weights they show", async () => {
   const printed = priced.output.replace(/\s+/g, " ");
-  assert.match(printed, /before the installation.*In zone, weighed by CPU: .* The page shows the sample later.*made-up bytes/);
+  assert.match(printed, /before the installation.*IN ZONE BY CPU .* The page shows the sample later.*made-up bytes/);
   await open(priced);
   await shows(".notice", /^The sample, after the rescue\..*made-up bytes.*terminal is from before the installation/);
   await open(sample);
