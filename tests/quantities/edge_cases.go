@@ -17,9 +17,8 @@ var (
 
 // edgeCases returns the hand-written strings.
 //
-// It omits exponents whose low 32 bits are large: a positive one needs up to two billion digits, and a negative one
-// keeps ParseQuantity busy for minutes to hours. It also omits U+2028 and U+2029, whose result depends on whether the
-// JSON encoder escapes them.
+// It omits huge exponents, whose values need up to two billion digits. It also omits U+2028 and U+2029, whose result
+// depends on whether the JSON encoder escapes them.
 func edgeCases() []string {
 	texts := slices.Clone(numbers)
 	for _, suffix := range slices.Concat(decimalSuffixes, binarySuffixes) {
@@ -49,8 +48,6 @@ var exponents = []string{
 	"e0", "E0", "e3", "E3", "e+3", "E+3", "e-3", "E-3", "e03", "e-03", "e+003", "e-0", "e+0", "e1", "e2", "e-1", "e-2",
 	"e-8", "e-9", "e-10", "e-11", "E-12", "e-13", "e-30", "e18", "e19", "e20", "e30", "E100", "e-100", "e1000", "e-1000", "e-100000",
 	"e", "E", "e+", "e-", "E+", "E-", "e++3", "e--3", "e+-3", "e3+", "e3-", "e3.", "e3.0", "e.3", "e 3", "e3e3", "e3E", "Ee3", "eE3", "ee3", "e3k", "E3Ki", "e3m", "ei3", "Ei3", "i3", "e1_0", "e0x1", "e١",
-	// The exponent is read as 64 bits and cut to 32: these mean 0, 3, -9, -10, 3, -1, 0 and 0.
-	"e4294967296", "e4294967299", "e4294967287", "e4294967286", "e-4294967293", "e9223372036854775807", "e-9223372036854775808", "e-0004294967296",
 	// These need more than 64 bits.
 	"e9223372036854775808", "e-9223372036854775809", "e18446744073709551616", "e99999999999999999999", "E-99999999999999999999",
 }

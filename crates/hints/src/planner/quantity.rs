@@ -36,7 +36,7 @@ enum Scale {
 
 /// Parses a CPU quantity into millicores, rounded up and capped at [`Millicores::MAX`]. Negative values give zero.
 ///
-/// Follows `Quantity.UnmarshalJSON` of apimachinery 0.37. That function trims white space, but not tabs or newlines,
+/// Follows `Quantity.UnmarshalJSON` of apimachinery 0.38. That function trims white space, but not tabs or newlines,
 /// because they are still JSON-escaped at that point.
 ///
 /// # Errors
@@ -158,10 +158,9 @@ fn interpret_suffix(suffix: &str) -> Result<Scale, QuantityError> {
         .strip_prefix(['e', 'E'])
         .ok_or(QuantityError::Suffix)?;
     let exponent: i64 = exponent.parse().map_err(|_| QuantityError::Suffix)?;
-    // Kubernetes truncates the exponent to 32 bits without a check.
-    #[expect(clippy::cast_possible_truncation)]
-    let exponent = exponent as i32;
-    Ok(Scale::Decimal(exponent))
+    // Kubernetes saturates the exponent at 32 bits.
+    let limit = if exponent < 0 { i32::MIN } else { i32::MAX };
+    Ok(Scale::Decimal(exponent.try_into().unwrap_or(limit)))
 }
 
 /// Whether apimachinery takes its fast path for small numbers. That path reads a number without digits as zero.

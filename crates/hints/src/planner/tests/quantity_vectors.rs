@@ -34,7 +34,9 @@ fn five_thousand_strings_parse_as_apimachinery_parses_them() {
 }
 
 #[test]
-fn exponents_that_keep_apimachinery_busy_for_hours_cost_nothing() {
+fn huge_exponents_saturate() {
+    assert_eq!(parse_cpu("1e4294967296"), Ok(Millicores::MAX));
+    assert_eq!(parse_cpu("1e-4294967293"), Ok(Millicores(1)));
     assert_eq!(parse_cpu("1e2147483647"), Ok(Millicores::MAX));
     assert_eq!(parse_cpu("1e-2147483648"), Ok(Millicores(1)));
 }
