@@ -44,10 +44,6 @@ fn check(data: &[u8]) {
 }
 
 /// The factor and the decimal exponent of a suffix.
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "Kubernetes truncates the exponent too"
-)]
 fn scale(suffix: &str) -> Option<(u128, i64)> {
     let rank = |letters: &str, letter| {
         (1..)
@@ -62,7 +58,10 @@ fn scale(suffix: &str) -> Option<(u128, i64)> {
             1,
             3 * rank("kMGTPE", letter).or_else(|| Some(-rank("mun", letter)?))?,
         ),
-        [b'e' | b'E', ..] => (1, (suffix[1..].parse::<i64>().ok()? as i32).into()),
+        [b'e' | b'E', ..] => {
+            let exponent: i64 = suffix[1..].parse().ok()?;
+            (1, exponent.clamp(i32::MIN.into(), i32::MAX.into()))
+        }
         _ => return None,
     })
 }
