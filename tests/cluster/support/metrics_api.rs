@@ -21,7 +21,8 @@ pub struct MetricsApi {
 
 impl MetricsApi {
     /// Registers one version. Each list of the pods in `namespace` or in the whole cluster calls
-    /// `items` for a JSON array of PodMetrics.
+    /// `items` for a JSON array of PodMetrics. Other namespaces have an empty list, as with
+    /// metrics-server. A 404 would say that the whole API is missing.
     pub async fn serve<Items: Future<Output = String> + Send>(
         client: &Client,
         version: &str,
@@ -36,6 +37,8 @@ impl MetricsApi {
         );
         let resources = json!({"kind": "APIResourceList", "groupVersion": name, "resources": []});
         let discovery = move || std::future::ready(answer(resources.to_string()));
+        let empty = json!({"kind": "PodMetricsList", "apiVersion": name, "items": []});
+        let no_pods = move || std::future::ready(answer(empty.to_string()));
         let list = move || async move {
             let items = items().await;
             answer(format!(
@@ -44,6 +47,7 @@ impl MetricsApi {
         };
         let router = Router::new().route(&group, get(discovery));
         let router = router.route(&format!("{group}/pods"), get(list.clone()));
+        let router = router.route(&format!("{group}/namespaces/{{other}}/pods"), get(no_pods));
         let (port, server) = serve_https(router.route(&pods, get(list))).await;
         register(client, version, port).await;
         eventually("the API server forwards to the metrics API", async || {
