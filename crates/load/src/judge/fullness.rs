@@ -163,9 +163,10 @@ pub fn assess<'a>(
     let shown = containers.last()?;
     let name = shown.pods[0].usage.container;
     let in_all_regions = all.iter().filter(|it| it.usage.container == name);
+    // The hashes of hints have another order in each process, so that must not break a tie.
     let mut busiest = in_all_regions.max_by(|one, other| {
-        let share = one.usage.share();
-        share.total_cmp(&other.usage.share())
+        let by_share = one.usage.share().total_cmp(&other.usage.share());
+        by_share.then((one.zone, one.pod).cmp(&(other.zone, other.pod)))
     })?;
 
     let mut pressure = None;

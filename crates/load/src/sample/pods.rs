@@ -3,9 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher as _;
+use std::num::NonZeroU64;
 use std::sync::{Arc, Weak};
 
 use jiff::{SignedDuration, Timestamp};
+use zonewise_hints::cluster::parse::name_hash::NameHash;
 use zonewise_hints::cluster::parse::pod_id::PodId;
 use zonewise_hints::cluster::records::slice::EndpointRecord;
 use zonewise_hints::cluster::store::ServiceState;
@@ -52,8 +54,8 @@ struct Youth {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum State {
-    /// With a hash of the pod's hints.
-    Ready(u16),
+    /// With a hash of the pod's hints. A collision would hide a change for the life of the process.
+    Ready(NonZeroU64),
     NotReady,
 }
 
@@ -62,9 +64,12 @@ impl State {
         if !endpoint.is_ready() {
             return Self::NotReady;
         }
-        let hash = foldhash::quality::FixedState::default().hash_one(endpoint.hints.zones());
-        #[expect(clippy::cast_possible_truncation, reason = "it selects 16 bits")]
-        Self::Ready(hash as u16)
+        Self::ready(endpoint.hints.zones())
+    }
+
+    fn ready(hints: &[NameHash]) -> Self {
+        let hash = foldhash::quality::FixedState::default().hash_one(hints);
+        Self::Ready(NonZeroU64::new(hash).unwrap_or(NonZeroU64::MIN))
     }
 }
 
@@ -221,4 +226,16 @@ pub fn pods<'a>(snapshot: &'a Snapshot<'_>) -> Vec<(PodId, &'a EndpointRecord)> 
 /// Whether neither its end nor its node would explain that a pod is unready.
 pub(crate) fn should_be_ready(snapshot: &Snapshot<'_>, endpoint: &EndpointRecord) -> bool {
     !endpoint.terminating && !endpoint.node.is_some_and(|it| snapshot.is_node_down(it))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pods_with_different_hints_have_different_states() {
+        let zones = (0..5_000).map(|number| NameHash::of(&format!("zone-{number}")));
+        let states: BTreeSet<State> = zones.map(|zone| State::ready(&[zone])).collect();
+        assert_eq!(states.len(), 5_000);
+    }
 }
