@@ -154,10 +154,10 @@ impl Comparison {
         let credit = choice.credit;
         if credit.in_zone < 0.0 {
             self.protected.push(name.clone());
-            self.protection_cost.in_zone -= share * credit.in_zone;
-            if let Some(dollars) = cost.and(credit.monthly_dollars) {
-                *self.protection_cost.dollars.get_or_insert_default() -= dollars;
-            }
+            self.protection_cost += Gain {
+                in_zone: -share * credit.in_zone,
+                dollars: cost.and(credit.monthly_dollars).map(|it| -it),
+            };
         }
     }
 }

@@ -8,6 +8,7 @@
 //! day, and the sum is 5 × 60 % × $2.40 = $7.20.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::AddAssign;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -278,6 +279,16 @@ impl Gain {
     }
 }
 
+impl AddAssign for Gain {
+    /// The sum has dollars if either part has some.
+    fn add_assign(&mut self, other: Self) {
+        self.in_zone += other.in_zone;
+        if let Some(dollars) = other.dollars {
+            *self.dollars.get_or_insert_default() += dollars;
+        }
+    }
+}
+
 fn is_nothing(gain: &Gain) -> bool {
     !gain.is_any()
 }
@@ -299,10 +310,7 @@ impl Gains {
     fn add(&mut self, other: &Self) {
         self.weight += other.weight;
         for ((_, sum), (_, part)) in self.all().zip({ *other }.all()) {
-            sum.in_zone += part.in_zone;
-            if let Some(dollars) = part.dollars {
-                *sum.dollars.get_or_insert_default() += dollars;
-            }
+            *sum += *part;
         }
     }
 

@@ -29,10 +29,8 @@ impl Task {
         let mut services = Vec::new();
         for service in &recommendation.services {
             if let Some(Gain { in_zone, dollars }) = gain_of(service) {
-                gain.in_zone += service.share * in_zone;
-                if let Some(dollars) = dollars {
-                    *gain.dollars.get_or_insert_default() += dollars;
-                }
+                let in_zone = service.share * in_zone;
+                gain += Gain { in_zone, dollars };
                 services.push(service.key());
             }
         }
