@@ -436,11 +436,11 @@ impl<'a> Advice<'a> {
         findings::code_of(mesh)
     }
 
-    pub fn has_idle_peers(&self) -> bool {
-        self.signs.has_idle_peers(self.run.snapshot.tuning())
+    pub fn has_standby_pods(&self) -> bool {
+        self.signs.has_standby_pods(self.run.snapshot.tuning())
     }
 
-    fn objects(&self, objection: &Objection) -> bool {
+    pub(crate) fn objects(&self, objection: &Objection) -> bool {
         self.objections.contains(objection)
     }
 

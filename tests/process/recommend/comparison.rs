@@ -198,6 +198,25 @@ fn a_row_shows_its_risks_beside_what_is_not_judged() {
 }
 
 #[test]
+fn explain_does_not_call_a_service_well_that_is_at_risk_by_connections() {
+    for (pods, millicores, is_at_risk) in [
+        (TWO_EACH, 300, true),
+        (TWO_EACH, 50, false),
+        ([3, 0, 0], 400, false),
+    ] {
+        let api = grpc(Workload::new("shop/api", pods, millicores).in_same_zone());
+        let folder = cluster(&[], &[api]);
+        let report = recommend(&folder, "");
+        let at_risk = &report["comparison"]["today"]["atRiskByConnections"];
+        assert_eq!(*at_risk == json!(["shop/api"]), is_at_risk, "{at_risk}");
+        let explained = folder.run("explain -f a shop/api -o json");
+        let explained: Value = serde_json::from_str(stdout(&explained)).unwrap();
+        let verdict = explained["services"][0]["verdict"].to_string();
+        assert_eq!(verdict.contains("connections.md"), is_at_risk, "{verdict}");
+    }
+}
+
+#[test]
 fn hints_that_change_no_route_are_no_risk_for_open_connections() {
     let api = grpc(Workload::new("shop/api", [3, 0, 0], 400).in_same_zone());
     let report = recommend(&cluster(&[], &[api]), "");

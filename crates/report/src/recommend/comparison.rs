@@ -11,10 +11,9 @@ use std::sync::Arc;
 use serde::Serialize;
 use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::decide::Snapshot;
-use zonewise_hints::decide::policy::headroom::NET_TARGET;
 use zonewise_hints::picks::Sizes;
 use zonewise_hints::trials::MIN_CHANGE;
-use zonewise_load::{Health, fits_one_pod, float};
+use zonewise_load::Health;
 
 use super::savings::{Gain, cost_of_all_bytes};
 use super::verdict::{Choice, Steps};
@@ -224,13 +223,11 @@ pub(super) enum ConnectionRisk {
 
 impl ConnectionRisk {
     pub(super) fn of(load: &PeakLoad, row: &ServiceRow, objections: &[Objection]) -> Self {
-        let pods = float(row.ready_endpoints);
-        let outgrows_a_pod = |mean: f64| !fits_one_pod(mean * pods / NET_TARGET);
         let stays_open = objections.contains(&Objection::OpenConnections);
         let may_stay_open = stays_open || objections.contains(&Objection::UnknownProtocol);
-        if stays_open && outgrows_a_pod(load.mean_with_threads) {
+        if stays_open && row.outgrows_a_pod(load.mean_with_threads) {
             Self::Known
-        } else if (may_stay_open && outgrows_a_pod(load.mean))
+        } else if (may_stay_open && row.outgrows_a_pod(load.mean))
             || (stays_open && shows_no_peak(load))
         {
             Self::Unknown

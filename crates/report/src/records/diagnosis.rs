@@ -1,6 +1,7 @@
 //! The first line about a Service: whether all is well, and what ends an overload now.
 
 use serde::{Deserialize, Serialize};
+use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure, Utilization};
 use zonewise_hints::picks::overlap_gain;
@@ -273,12 +274,24 @@ fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
         _ if run.has_guessed_nodes && run.overall.params.is_some() => {
             "only the Nodes could confirm the hints."
         }
+        _ if may_pin_too_much(run, row, advice) => {
+            "clients may keep their connections, and hints can't move those away from a full pod. \
+             Limit their age, as in docs/connections.md."
+        }
         _ if row.uneven => {
             return "All is well. The load is uneven, but every pod has headroom.".into();
         }
         _ => return "All is well.".into(),
     };
     format!("No pod is overloaded, but {reservation}")
+}
+
+/// Whether the hints could let open connections fill a pod, at the measured load.
+fn may_pin_too_much(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> bool {
+    let mean = run.cpu.pods.and_then(|it| it.mean_fullness());
+    advice.objects(&Objection::OpenConnections)
+        && row.gains_by_hints()
+        && mean.is_some_and(|it| row.outgrows_a_pod(it))
 }
 
 /// A sentence about the busiest pod, after a space. It is empty if nothing is measured.

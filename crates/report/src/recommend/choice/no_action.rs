@@ -1,7 +1,6 @@
 //! A Service that no action would help shows the verdict of `explain`.
 
 use zonewise_hints::planner::reason::ReasonName;
-use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::share;
 
 use super::{FEW_PODS, Subject, UNPROTECTED, fine};
@@ -57,7 +56,7 @@ impl Subject<'_> {
 
     /// `None` unless its hints could let open connections fill a pod.
     fn by_connections(&self) -> Option<ActionVerdict> {
-        if self.row.planned_in_zone? - self.row.without_hints.in_zone_share? < MIN_CHANGE {
+        if !self.row.gains_by_hints() {
             return None;
         }
         let doubt = match ConnectionRisk::of(&self.measure().ok()?, self.row, &self.objections) {
