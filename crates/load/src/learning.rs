@@ -246,7 +246,7 @@ impl Learner {
             }
             ChangeCause::NoSpareCpu => service.net.is_some(),
             ChangeCause::FixedSpread
-            | ChangeCause::IdlePods
+            | ChangeCause::Collapse
             | ChangeCause::NoZoneWeights
             | ChangeCause::ToOverlap => false,
             _ => tuning.spread > service.tuning().spread,

@@ -263,7 +263,7 @@ impl<'a> Advice<'a> {
         clients.demand.as_ref()
     }
 
-    /// Whether the only measurement, if any, is one sample. Idle CPU, a CPU limit and a canary all distort that.
+    /// Whether the only measurement, if any, is one sample. Background CPU, a CPU limit and a canary all distort that.
     fn is_weakly_measured(&self) -> bool {
         self.bytes().is_none() && (self.load.is_none() || self.is_one_sample)
     }

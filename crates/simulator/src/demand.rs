@@ -61,7 +61,8 @@ pub struct Model {
     pub services: usize,
     pub windows: usize,
     /// The share of an average pod's CPU that does not depend on traffic.
-    pub idle: f64,
+    #[serde(rename = "idle")]
+    pub background: f64,
     /// The standard deviation of each pod's lasting factor on its CPU.
     pub bias: f64,
     /// The standard deviation of each sample's factor.
@@ -244,7 +245,7 @@ mod tests {
             seed: 1,
             services,
             windows,
-            idle: 0.2,
+            background: 0.2,
             bias: 0.05,
             noise: 0.1,
             connection_minutes: None,
@@ -287,7 +288,7 @@ mod tests {
         let [_, load] = compare(
             Scenario::Together,
             Model {
-                idle: 0.0,
+                background: 0.0,
                 connection_minutes: Some(1),
                 ..model(20, 105)
             },
@@ -300,7 +301,7 @@ mod tests {
     #[test]
     fn mostly_idle_pods_that_differ_are_rarely_overloaded() {
         let model = Model {
-            idle: 0.9,
+            background: 0.9,
             bias: 0.25,
             ..model(60, 200)
         };

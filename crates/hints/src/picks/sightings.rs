@@ -132,9 +132,9 @@ fn pod_signs<'s>(
     }
     if let Some(samples) = samples
         && samples.may_have_spares(state)
-        && samples.has_idle_among(&ready_pods(endpoints.iter().copied(), samples))
+        && samples.has_standby_among(&ready_pods(endpoints.iter().copied(), samples))
     {
-        all.push(PodSign::IdleBesideWorkers);
+        all.push(PodSign::Standby);
     }
     all.retain(|it| *it != PodSign::NotAmbient || have_all_left_ambient);
     all.sort_unstable();

@@ -6,7 +6,7 @@
 //!
 //! Example: three pods use 300 millicores each. Zones b and c get a second pod, and all four also
 //! serve zone a. Its lone pod is now planned at a third of the average, and the average has fallen
-//! to 180. So 60 are expected of it, and it counts as idle below 20.
+//! to 180. So 60 are expected of it, and it has collapsed below 20.
 
 use std::sync::Arc;
 
@@ -25,8 +25,8 @@ use crate::state::hold::Hold;
 /// that never had clients has no drop, and a surge elsewhere causes none either.
 const BELOW_BASELINE: f64 = 0.75;
 
-/// Below this fraction, it has fallen to idle.
-const IDLE: f64 = 1.0 / 3.0;
+/// Below this fraction, it has collapsed.
+const COLLAPSED: f64 = 1.0 / 3.0;
 
 /// The weight of each new window in the baseline.
 const SMOOTHING: f64 = 0.2;
@@ -42,12 +42,12 @@ pub(crate) struct Baseline {
     demand: Box<[ZoneLoad]>,
     /// The window in which new hints last moved the load.
     moved_in: usize,
-    /// The zone whose load had fallen to idle in the last window.
-    idle: Option<Box<IdleZone>>,
+    /// The zone whose load had collapsed in the last window.
+    collapse: Option<Box<Collapse>>,
 }
 
 #[derive(Debug)]
-struct IdleZone {
+struct Collapse {
     name: Arc<str>,
     /// The least load that its pods have had since the fall.
     load: f64,
@@ -79,7 +79,7 @@ impl Baseline {
             zones: Box::default(),
             demand: Box::default(),
             moved_in: window,
-            idle: None,
+            collapse: None,
         }
     }
 
@@ -97,28 +97,28 @@ impl Baseline {
     ) -> Option<LoadDrop> {
         let is_settled = window - self.moved_in >= WINDOWS;
         let mut load_drop = None;
-        let earlier = self.idle.take();
+        let earlier = self.collapse.take();
         if let Some(quiet) = self.quiet_zone(service, pod_loads) {
             let zone = service.zones()[quiet.number].name.clone();
             let remaining = quiet.remaining;
-            let is_idle = quiet.of_expected < IDLE;
+            let has_collapsed = quiet.of_expected < COLLAPSED;
             // More pods or less traffic lower what is expected, but not the CPU of broken pods. So
-            // pods that were idle must also show that they work.
-            if let Some(mut idle) = earlier
-                && idle.name == zone
-                && (is_idle || !works_again(quiet.load, idle.load))
+            // the pods of a collapsed zone must also show that they work.
+            if let Some(mut collapse) = earlier
+                && collapse.name == zone
+                && (has_collapsed || !works_again(quiet.load, collapse.load))
             {
-                idle.load = idle.load.min(quiet.load);
-                self.idle = Some(idle);
-            } else if is_idle {
+                collapse.load = collapse.load.min(quiet.load);
+                self.collapse = Some(collapse);
+            } else if has_collapsed {
                 let mut fall = None;
                 if window - self.moved_in > MOVING_WINDOWS {
                     fall = Some((service.now, remaining));
                 }
                 let (name, load) = (zone.clone(), quiet.load);
-                self.idle = Some(Box::new(IdleZone { name, load, fall }));
+                self.collapse = Some(Box::new(Collapse { name, load, fall }));
             }
-            let has_dropped = quiet.of_expected < BELOW_BASELINE || self.idle.is_some();
+            let has_dropped = quiet.of_expected < BELOW_BASELINE || self.collapse.is_some();
             // The load of a zone that has borrowed pods also drops when its demand returns to normal.
             if has_dropped && is_settled && !service.has_borrowed(quiet.number) {
                 load_drop = Some(LoadDrop { zone, remaining });
@@ -126,7 +126,7 @@ impl Baseline {
         }
 
         // The baseline stays during a drop, so that the drop lasts until the load returns.
-        if load_drop.is_none() && self.idle.is_none() {
+        if load_drop.is_none() && self.collapse.is_none() {
             let smoothing = if is_settled { SMOOTHING } else { 1.0 };
             self.follow(service, pod_loads, smoothing);
         }
@@ -139,19 +139,19 @@ impl Baseline {
         quiet.is_some_and(|it| it.of_expected < BELOW_BASELINE)
     }
 
-    /// The zone whose load had fallen to idle in the last window.
-    pub(crate) fn idle_zone(&self) -> Option<&str> {
-        Some(&self.idle.as_ref()?.name)
+    /// The zone whose load had collapsed in the last window.
+    pub(crate) fn collapsed_zone(&self) -> Option<&str> {
+        Some(&self.collapse.as_ref()?.name)
     }
 
-    /// The hold for a zone that has fallen to idle, until its time is up.
+    /// The hold for a zone that has collapsed, until its time is up.
     pub(crate) fn hold(&self, now: Timestamp) -> Option<Hold> {
-        let idle = self.idle.as_ref()?;
-        let (since, remaining) = idle.fall?;
+        let collapse = self.collapse.as_ref()?;
+        let (since, remaining) = collapse.fall?;
         if now.duration_since(since) >= LONGEST_HOLD {
             return None;
         }
-        let zone = idle.name.clone();
+        let zone = collapse.name.clone();
         Some(Hold::ZoneCollapsed { zone, remaining })
     }
 

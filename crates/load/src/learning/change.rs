@@ -377,7 +377,7 @@ pub(super) fn same_weights(
     }
 }
 
-/// Whether an overload by the estimate is so small that the guess of the idle CPU alone can cause it.
+/// Whether an overload by the estimate is so small that the guess of the background CPU alone can cause it.
 pub(super) fn is_slight(service: &CachedService<'_>, overload: f64) -> bool {
     overload <= service.threshold().as_fraction() + TOLERANCE
 }

@@ -41,9 +41,9 @@ const PRIOR_PODS_IF_SHARED: f64 = 0.5;
 /// A share up to this is near any starting share, also one of zero.
 const NEGLIGIBLE_SHARE: f64 = 0.02;
 
-/// No pod uses less than its idle CPU, so that is a fraction of the least busy pods' CPU. The first of these is the usual
+/// No pod uses less than its background CPU, so that is a fraction of the least busy pods' CPU. The first of these is the usual
 /// guess.
-const IDLE_FRACTIONS: [f64; 5] = [0.4, 0.3, 0.2, 0.1, 0.0];
+const BACKGROUND_FRACTIONS: [f64; 5] = [0.4, 0.3, 0.2, 0.1, 0.0];
 
 /// No share becomes quite zero. The estimator gives no demand to a zone that has no share and uses all pods, so such a
 /// zone could never get its demand back.
@@ -53,7 +53,7 @@ const MIN_SHARE: f64 = 1e-6;
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Learning {
     /// Whether all CPU counts as demand.
-    pub counts_idle_cpu: bool,
+    pub counts_background_cpu: bool,
     /// Whether the last estimate weighs almost nothing.
     pub replaces_estimate: bool,
     /// Whether it weighs little, because pods serve several zones.
@@ -162,12 +162,12 @@ impl DemandEstimate {
         let has_spread = service.tuning().spread > 0;
         let routing = pod_loads.routing;
         let shares = self.shares();
-        let fractions = if how.counts_idle_cpu {
+        let fractions = if how.counts_background_cpu {
             &[0.0]
         } else if has_spread {
-            &IDLE_FRACTIONS[..]
+            &BACKGROUND_FRACTIONS[..]
         } else {
-            &IDLE_FRACTIONS[..1]
+            &BACKGROUND_FRACTIONS[..1]
         };
         let (loads, residual) = best_work(pod_loads, &shares, fractions);
 
@@ -205,10 +205,10 @@ pub(crate) fn is_near(shares: &[f64], starting: &[f64]) -> bool {
     zones.all(|(share, starting)| *share <= NEGLIGIBLE_SHARE.max(starting * (1.0 + NEAR)))
 }
 
-/// The loads without the idle part that suits `shares` best, and their [`largest_residual`].
+/// The loads without the background part that suits `shares` best, and their [`largest_residual`].
 fn best_work(pod_loads: &PodLoads<'_>, shares: &[f64], fractions: &[f64]) -> (Vec<Peers>, f64) {
     let candidates = fractions.iter().map(|fraction| {
-        let loads = without_idle_cpu(pod_loads, *fraction);
+        let loads = without_background_cpu(pod_loads, *fraction);
         let residual = largest_residual(pod_loads.routing, &loads, shares);
         (loads, residual)
     });
@@ -231,11 +231,11 @@ fn largest_residual(routing: &Routing, groups: &[Peers], shares: &[f64]) -> f64 
     largest * float(routing.pods.len())
 }
 
-/// The loads without their idle part. Regions differ in their load, so each has an idle part of its own.
+/// The loads without their background part. Regions differ in their load, so each has a background part of its own.
 ///
-/// Example: two groups use 100 and 200 millicores for each pod. With a `fraction` of 0.4, 40 count as idle,
+/// Example: two groups use 100 and 200 millicores for each pod. With a `fraction` of 0.4, 40 count as background,
 /// which leaves 60 and 160.
-fn without_idle_cpu(pod_loads: &PodLoads<'_>, fraction: f64) -> Vec<Peers> {
+fn without_background_cpu(pod_loads: &PodLoads<'_>, fraction: f64) -> Vec<Peers> {
     let mut groups = pod_loads.peers.clone();
     if !pod_loads.is_cpu {
         return groups;

@@ -74,12 +74,12 @@ impl Shared {
 
         // A fixed spread promises a bound for every zone, so all are lent. A mere doubt does not
         // change the widest spread.
-        let mut idle = None;
+        let mut collapsed = None;
         let mut doubtful = None;
         if fixed == 0 {
-            idle = self.idle_zone(service).filter(|zone| {
+            collapsed = self.collapsed_zone(service).filter(|zone| {
                 let tuning = widest(Some(zone));
-                // A zone that is idle in other Services too has no sound pods.
+                // A zone that has collapsed in other Services too has no sound pods.
                 tuning.unlent == present.unlent
                     || service.failing(zone).is_some()
                     || may_unlend(tuning, demand, reading)
@@ -88,16 +88,16 @@ impl Shared {
                 doubtful = doubtful_zone(reading);
             }
         }
-        // Idle pods don't show where the clients are, so a start goes on after them.
+        // A collapse does not show where the clients are, so a start goes on after it.
         let lending = |unlent| Tuning {
             is_start: service.tuning().is_before_first_step(),
             ..widest(unlent)
         };
-        if idle.is_some() && present.spread > 0 {
-            return Some((lending(idle), ChangeCause::IdlePods));
+        if collapsed.is_some() && present.spread > 0 {
+            return Some((lending(collapsed), ChangeCause::Collapse));
         }
         if let Some(cause) = reading.busy.cause_of_help {
-            return Some((widest(idle.or(doubtful)), cause));
+            return Some((widest(collapsed.or(doubtful)), cause));
         }
         if present.unlent.is_some() && doubtful.is_none() && reading.is_new {
             return Some((lending(None), ChangeCause::LendAgain));
@@ -118,7 +118,7 @@ impl Shared {
     }
 
     /// The zone whose pods do no work for this Service.
-    fn idle_zone<'a>(&'a self, service: &CachedService<'a>) -> Option<&'a str> {
+    fn collapsed_zone<'a>(&'a self, service: &CachedService<'a>) -> Option<&'a str> {
         if let Response::Unlent { lag, .. } = &self.response {
             return Some(&lag.zone);
         }
@@ -126,16 +126,16 @@ impl Shared {
     }
 }
 
-/// Whether the `tuning` with an unlent zone is safe if that zone's idle pods are sound. Its clients
+/// Whether the `tuning` with an unlent zone is safe if that zone's pods are sound. Its clients
 /// then have only those pods, and the other clients only the rest.
 ///
 /// Example: zone a sends 80 % of the traffic, and its only pod of three is new. Kept connections
 /// leave that pod idle, but the clients' next rollout would give it 2.4 times the average load.
 fn may_unlend(tuning: Tuning, demand: &[f64], reading: Reading<'_>) -> bool {
     let comparison = || Comparison::new(reading.service, demand);
-    let update = comparison().lend(tuning, ChangeCause::IdlePods);
+    let update = comparison().lend(tuning, ChangeCause::Collapse);
     let overload = update.and_then(|it| comparison().worst_overload(it.stored, None));
-    // Idle pods make the others look slow, so the average pod counts, and not the weakest.
+    // A collapsed zone makes the other pods look slow, so the average pod counts, and not the weakest.
     let mean = reading.busy.utilization.and_then(|it| it.mean_fullness());
     !would_be_busy(mean.unwrap_or(0.0), overload.unwrap_or(0.0))
 }

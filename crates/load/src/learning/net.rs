@@ -7,7 +7,7 @@
 //! 2. **Raise.** The need rises with one sample, and with the shares that this sample leads to.
 //!    Unless it shows a pod beyond the target, the need rises only as far as leaves the hints alone.
 //! 3. **Lower.** The need falls after three windows with headroom.
-//! 4. **An idle zone** keeps its stored need, and no sample lends its pods, which may be broken.
+//! 4. **A collapsed zone** keeps its stored need, and no sample lends its pods, which may be broken.
 //! 5. **Busy pods** get a spread, as under an opt-in (`help.rs`). It narrows to 65 %, and then ends.
 //! 6. **Help ends** if the load does not follow it (`lag.rs`), or if it hides the zones' shares
 //!    and the last ones would make no pod busy. Kubernetes' hints return, but the need stays, so
@@ -119,7 +119,7 @@ impl NetMemory {
             },
             Ok(None) => (Ok(self.relax(shared, reading)), None),
             Err(hold) => {
-                // The need of the other zones falls beside an idle one, just as it rises.
+                // The need of the other zones falls beside a collapsed one, just as it rises.
                 if matches!(hold, Hold::ZoneCollapsed { .. })
                     && let Some(update) = need::lower(shared, reading)
                 {
@@ -194,19 +194,19 @@ impl NetMemory {
             shared.demand.learn(service, pod_loads, learning);
             self.is_estimate_void = false;
         }
-        match shared.idle_hold(reading) {
+        match shared.collapse_hold(reading) {
             Some(hold) if !matches!(evidence, Evidence::ZoneFails(_)) => Err(hold),
             _ => Ok(None),
         }
     }
 
     /// The net asks how much CPU a zone's pods would use, and not how many requests they get. So it
-    /// counts their idle CPU too. Its first estimate is stored at once, and must owe nothing to the nodes.
+    /// counts their background CPU too. Its first estimate is stored at once, and must owe nothing to the nodes.
     fn learning(&self, reading: Reading<'_>) -> Learning {
         let service = reading.service;
         let is_first = !service.is_learned() || self.is_estimate_void;
         Learning {
-            counts_idle_cpu: true,
+            counts_background_cpu: true,
             shares_pods: !service.keeps_to_own_zones(),
             replaces_estimate: is_first || reading.busy.cause_of_help.is_some(),
         }
@@ -300,12 +300,16 @@ fn remember_broken_pods(
     service: &CachedService<'_>,
     pod_loads: &PodLoads<'_>,
 ) {
-    let fallen = shared.dropped_zone().or(shared.baseline.idle_zone());
+    let fallen = shared.dropped_zone().or(shared.baseline.collapsed_zone());
     if let Some(zone) = fallen.and_then(|it| service.zone_number(it))
-        && let Response::Paused { lag, idle_load, .. } = &mut shared.response
+        && let Response::Paused {
+            lag,
+            collapsed_load,
+            ..
+        } = &mut shared.response
         && lag.zone == service.zones()[zone].name
     {
-        *idle_load = mean_load(pod_loads, zone);
+        *collapsed_load = mean_load(pod_loads, zone);
     }
 }
 

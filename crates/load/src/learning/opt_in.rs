@@ -3,23 +3,23 @@
 //! In each window, a hold or the rules in `weights` review the weights. What is urgent outranks
 //! their result, and can also happen between two windows (`help.rs`). If nothing else changes, the
 //! Service may keep more traffic in its zone again (`tuning`, `need`), if that is safe
-//! (`safe_step.rs`). All but help waits for evidence (`idle`, `outage`).
+//! (`safe_step.rs`). All but help waits for evidence (`lull`, `outage`).
 
 mod confirm;
-mod idle;
-mod idle_peers;
+mod lull;
 mod need;
 mod outage;
 mod room;
+mod standby;
 mod start;
 mod tuning;
 mod unanswered;
 mod unused;
 mod weights;
 
-use self::idle::IdleWatch;
-use self::idle_peers::IdlePeerWatch;
+use self::lull::LullWatch;
 use self::outage::OutageWatch;
+use self::standby::StandbyWatch;
 use self::start::StartWatch;
 use self::unanswered::UnansweredGain;
 use self::unused::UnusedPods;
@@ -46,8 +46,8 @@ pub(super) struct OptInMemory {
     /// Set until the load has followed the first weights.
     before_weights: Option<Box<LoadBefore>>,
     unanswered: UnansweredGain,
-    idle: IdleWatch,
-    idle_peers: IdlePeerWatch,
+    lull: LullWatch,
+    standby: StandbyWatch,
     unused: UnusedPods,
     /// Whether each zone has used all pods ever since a start began. Help can end the start itself.
     was_never_narrowed: bool,
@@ -64,8 +64,8 @@ impl OptInMemory {
             weakness: WeaknessWatch::default(),
             before_weights: None,
             unanswered: UnansweredGain::default(),
-            idle: IdleWatch::new(service, window),
-            idle_peers: IdlePeerWatch::default(),
+            lull: LullWatch::new(service, window),
+            standby: StandbyWatch::default(),
             unused: UnusedPods::new(service),
             was_never_narrowed: service.tuning().is_before_first_step(),
             outage: OutageWatch::default(),
@@ -83,13 +83,13 @@ impl OptInMemory {
         if shared.has_gap(reading.window) {
             self.streak.forget_overload();
         }
-        self.idle.observe(reading);
-        self.idle_peers.observe(reading);
+        self.lull.observe(reading);
+        self.standby.observe(reading);
         self.unused.observe(reading);
         self.was_never_narrowed |= service.tuning().is_before_first_step();
         self.was_never_narrowed &= service.tuning().spread == WIDEST;
         self.outage.observe(reading);
-        if self.idle.wait().is_none() {
+        if self.lull.wait().is_none() {
             self.means.observe(reading);
             self.weakness.observe(reading, &self.means);
         }

@@ -130,9 +130,9 @@ impl Shared {
         Some(&self.last_report.as_ref()?.load_drop.as_ref()?.zone)
     }
 
-    /// The pods of a zone that has fallen idle may be broken, and new weights would lend them. While the other pods have headroom,
+    /// The pods of a zone that has collapsed may be broken, and new weights would lend them. While the other pods have headroom,
     /// an uneven load is better than lost requests. Under a spread, they are lent already, and `lag.rs` judges them.
-    pub(super) fn idle_hold(&self, reading: Reading<'_>) -> Option<Hold> {
+    pub(super) fn collapse_hold(&self, reading: Reading<'_>) -> Option<Hold> {
         let service = reading.service;
         if service.tuning().spread > 0 || !reading.busy.has_headroom() {
             return None;
@@ -165,26 +165,26 @@ impl Shared {
         let zone = service.zone_number(&lag.zone);
         let load = zone.and_then(|zone| mean_load(pod_loads, zone));
         let pods_work = lag.remaining >= NO_WORK;
-        let has_fallen_to_idle = self.baseline.idle_zone() == Some(&*lag.zone);
+        let has_collapsed = self.baseline.collapsed_zone() == Some(&*lag.zone);
         // Only pods that may be broken are worth giving up learned weights for the nodes' guess.
         let is_measured = service.net.is_none() && service.is_learned() && before.is_none();
         let keeps_weights = is_measured && !service.has_given_weights() && pods_work;
         let now = Circumstances {
             window: reading.window,
             has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
-            // A pause would end a start with hints that no sample has shown. If idle pods do not
+            // A pause would end a start with hints that no sample has shown. If its pods do not
             // listen, those would cut their zone off.
             forbids_pause: reading.busy.is_busy()
                 || keeps_weights
                 || service.tuning().is_before_first_step(),
             load: load.unwrap_or_default(),
-            has_fallen_to_idle,
+            has_collapsed,
         };
         self.response.add_lag(lag.clone(), now);
 
         // A pause brings the starting weights back at once, so it does not begin if they would fill pods again. But without a
         // spread, only a pause takes traffic from pods that have stopped working.
-        let have_stopped = !pods_work && (has_fallen_to_idle || service.net.is_some());
+        let have_stopped = !pods_work && (has_collapsed || service.net.is_some());
         // The load has never followed the first weights, so it shows what the starting weights do.
         let changes_no_load = before.is_some() && !self.patience.follows_help();
         if (now.has_spread || !(have_stopped || changes_no_load)) && self.response.is_paused() {

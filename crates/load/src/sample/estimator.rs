@@ -5,7 +5,7 @@
 //! uses 400. Zone a has three pods and zone b has two, so `a/3 = 300`, `b/2 = 100` and `a/3 + b/2 = 400`. The demand is
 //! 900 and 200.
 //!
-//! The loads often leave the demand open. A zone that uses all pods adds the same load to each, and so does idle CPU.
+//! The loads often leave the demand open. A zone that uses all pods adds the same load to each, and so does background CPU.
 //! The regularization then selects the solution that is nearest to the prior.
 
 use super::routing::{Routing, float, mean};

@@ -37,7 +37,8 @@ pub enum ChangeCause {
     /// The pods of one zone keep losing and regaining readiness.
     Flapping,
     /// A spread stops lending the pods of one zone, because they do no work.
-    IdlePods,
+    #[strum(serialize = "IdlePods")]
+    Collapse,
     /// The reason not to lend them has ended.
     LendAgain,
     /// `zonewise.dev/spread` is wider than the loop's spread.
@@ -95,7 +96,7 @@ impl ChangeCause {
             | Self::NewStart
             | Self::NoSpareCpu
             | Self::FailingZone
-            | Self::IdlePods
+            | Self::Collapse
             | Self::LendAgain => true,
             Self::SpareCpu => false,
             _ => after.raised() < before.raised(),
@@ -120,7 +121,7 @@ impl fmt::Display for ChangeCause {
             Self::Unmeasured => "the load is not measured",
             Self::Unready => "several pods of one zone lost readiness under load",
             Self::Flapping => "the pods of one zone kept losing and regaining readiness",
-            Self::IdlePods => "the pods of one zone do no work",
+            Self::Collapse => "the pods of one zone do no work",
             Self::LendAgain => "the pods that were not lent may work again",
             Self::FixedSpread => "zonewise.dev/spread asks for it",
             Self::TooFewPods => "no weights could end an overload with so few pods",

@@ -36,9 +36,9 @@ pub enum SpreadWait {
     /// The next step would make pods busy.
     NoRoom,
     /// The pods of a zone do no work.
-    IdlePods,
+    Collapse,
     /// Some pods work, and others with the same hints are idle.
-    IdlePeer,
+    Standby,
     /// The cluster holds the weights.
     Hold(Hold),
     /// `zonewise.dev/spread` asks for it.
@@ -105,10 +105,10 @@ impl fmt::Display for SpreadWait {
                 let samples = words::count(*samples, "more sample");
                 write!(f, "more stays in zone in steps; the next waits for {samples} of pods that have warmed up")
             }
-            Self::IdlePods => f.write_str(
+            Self::Collapse => f.write_str(
                 "the pods of one zone do no work; more stays in zone once they work again",
             ),
-            Self::IdlePeer => f.write_str(
+            Self::Standby => f.write_str(
                 "some pods work while others with the same hints are idle, probably because only an elected pod listens or clients keep their connections; more stays in zone once all pods work; if they all listen, give them a probe on the target port, or set recommend.zonewise.dev/follows-hints=true on the Service",
             ),
             Self::Hold(hold) => write!(f, "{hold}; more stays in zone once that ends"),

@@ -1,6 +1,6 @@
 //! The steps that follow from a measurement.
 //!
-//! One sample can come from few clients, failing pods, one busy connection or idle CPU. More pods
+//! One sample can come from few clients, failing pods, one busy connection or background CPU. More pods
 //! are not right for each of those causes, so they need an overload that lasts, or bytes by client
 //! zone.
 
@@ -69,7 +69,7 @@ impl Proposer<'_> {
         if !is_overload(at_first.worst_overload, self.run.threshold()) {
             return Some(at_first);
         }
-        // The loop acts on an estimate that discounts idle CPU, so it may correct an overload near its tolerance or leave it.
+        // The loop acts on an estimate that discounts background CPU, so it may correct an overload near its tolerance or leave it.
         if !self.is_beyond_tolerance(at_first) {
             return None;
         }

@@ -94,7 +94,7 @@ impl NetPreview {
         }
         // The field would hide these objections, which only a Service without hints has.
         let objections = survey.objections(name);
-        if objections.contains(&Objection::IdlePods) || objections.contains(&Objection::FullPod) {
+        if objections.contains(&Objection::Standby) || objections.contains(&Objection::FullPod) {
             return;
         }
         let is_unknown = objections.contains(&Objection::UnknownProtocol);

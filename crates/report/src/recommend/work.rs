@@ -14,7 +14,7 @@ use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::{ReasonName, Skip};
 use zonewise_hints::settings::Mode;
 use zonewise_hints::trials::MIN_CHANGE;
-use zonewise_load::is_among_idle_pods;
+use zonewise_load::is_hot_spot;
 
 use super::overlap::OverlapTrial;
 use super::verdict::{Choice, WhyNoAction};
@@ -129,7 +129,7 @@ impl<'a> Candidate<'a> {
         let signs = self
             .survey
             .signs(self.name, self.snapshot.service()?.slices.iter());
-        if signs.has_idle_peers(self.snapshot.tuning()) {
+        if signs.has_standby_pods(self.snapshot.tuning()) {
             return Some(Work::ConnectionAge);
         }
         Some(Work::MorePods)
@@ -201,9 +201,9 @@ impl<'a> Candidate<'a> {
     }
 
     /// Whether one pod does far more than the others, as with few lasting connections.
-    fn has_pod_among_idle_ones(&self) -> bool {
+    fn has_hot_spot(&self) -> bool {
         let pods = self.survey.loads.cpu(self.name).pods;
-        let is_uneven = |it: Utilization| is_among_idle_pods(it.busiest, it.mean);
+        let is_uneven = |it: Utilization| is_hot_spot(it.busiest, it.mean);
         // If the hints explain the load, more pods in the busy zone do help.
         let is_by_hints = self
             .row
@@ -215,7 +215,7 @@ impl<'a> Candidate<'a> {
 
     /// What the `work` adds to the share that is `reached` without it.
     fn gain(&self, work: Work, reached: f64) -> Option<Prospect> {
-        if work == Work::MorePods && self.has_pod_among_idle_ones() {
+        if work == Work::MorePods && self.has_hot_spot() {
             return None;
         }
         // With enough pods in each zone, only a fixed spread sends traffic to other zones.
@@ -234,7 +234,7 @@ impl<'a> Candidate<'a> {
 
 fn remedy_for(skip: Skip) -> Option<Work> {
     match skip {
-        Skip::OpenConnections | Skip::IdlePods | Skip::FullPod => Some(Work::ConnectionAge),
+        Skip::OpenConnections | Skip::Standby | Skip::FullPod => Some(Work::ConnectionAge),
         Skip::DataPlane => Some(Work::DataPlane),
         Skip::NoGain => Some(Work::MorePods),
         _ => None,

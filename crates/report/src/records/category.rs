@@ -26,7 +26,8 @@ pub enum Category {
     /// Its mode is `Off`, so Kubernetes' own routing applies.
     SwitchedOff,
     /// It is opted in, but no endpoint is ready.
-    Idle,
+    #[serde(rename = "Idle")]
+    NoReadyEndpoint,
     /// An opt-in has no effect, for example because the Service is headless.
     Ineligible,
 }
@@ -51,7 +52,7 @@ impl Category {
                 Self::SwitchedOff
             }
             (Verdict::Kept, _) => Self::Kept,
-            (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::Idle,
+            (Verdict::Hints | Verdict::Strip, _) if ready == 0 => Self::NoReadyEndpoint,
             (Verdict::Hints, _) => Self::Hinted,
             (Verdict::Strip, _) => Self::Stripped,
             // A slice is untouched with `NoBetterThanNone` only if it keeps the hints of its `trafficDistribution`.
@@ -78,7 +79,7 @@ impl Category {
             Self::Skipped => "skipped",
             Self::NotOptedIn => "not opted in",
             Self::SwitchedOff => "switched off",
-            Self::Idle => "without ready endpoints",
+            Self::NoReadyEndpoint => "without ready endpoints",
             Self::Ineligible => "not eligible",
         }
     }

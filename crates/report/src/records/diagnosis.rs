@@ -251,7 +251,7 @@ fn doubt(pods: Utilization) -> Option<&'static str> {
 /// All is well only if nothing holds the saving back, or leaves it in doubt.
 fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
     let reservation = match &run.overall.reason {
-        _ if advice.has_idle_peers() => {
+        _ if advice.has_standby_pods() => {
             "some pods work while others are idle, so zonewise takes no further step. Probably \
              only an elected pod listens, or clients keep their connections."
         }

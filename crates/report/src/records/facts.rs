@@ -87,7 +87,10 @@ impl ObjectFault {
         // In the other categories, the row's reason names a fault in the objects.
         let hides_faults = matches!(
             category,
-            Category::Idle | Category::Skipped | Category::NotOptedIn | Category::LeftToKubernetes
+            Category::NoReadyEndpoint
+                | Category::Skipped
+                | Category::NotOptedIn
+                | Category::LeftToKubernetes
         );
         if !hides_faults {
             None

@@ -464,8 +464,8 @@ fn why(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>, dead_pods: usize
     let reason = run.overall.reason.as_ref().map(brief_reason);
     match row.category {
         Category::LeftToKubernetes if net.is_some() => {}
-        Category::Idle if row.fault.is_some() || run.is_down() => {}
-        Category::LeftToKubernetes | Category::Idle | Category::Excluded => {
+        Category::NoReadyEndpoint if row.fault.is_some() || run.is_down() => {}
+        Category::LeftToKubernetes | Category::NoReadyEndpoint | Category::Excluded => {
             parts.push(row.category.label());
         }
         // The finding or the advice below takes the place of the reason.

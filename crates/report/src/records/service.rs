@@ -198,7 +198,7 @@ impl ServiceAnalysis<'_> {
         };
         let (message, cause) = match (run.gap, &run.overall.reason) {
             (Some(gap), _) => (gaps::message(gap, run), gaps::message(gap, run)),
-            _ if self.row.category == Category::Idle && run.lacks_ports() => {
+            _ if self.row.category == Category::NoReadyEndpoint && run.lacks_ports() => {
                 (NO_PORT.to_owned(), NO_PORT.to_owned())
             }
             (None, None) => {

@@ -30,8 +30,8 @@ const HOT: f64 = 0.05;
 /// A new pod burns one more unit of CPU, which decays exponentially with this time constant in minutes.
 const WARMING: f64 = 1.5;
 
-/// The idle shares of the Services begin at that of the model, and span this much.
-const IDLE_SPAN: f64 = 0.3;
+/// The background shares of the Services begin at that of the model, and span this much.
+const BACKGROUND_SPAN: f64 = 0.3;
 
 /// The pods of a zone do no work, and stay Ready. In half of all outages, the zone's clients leave too.
 struct Outage {
@@ -84,13 +84,16 @@ impl Day {
         if random.fraction() < OUTAGES {
             outage = Some(Outage::draw(random, &mut demand));
         }
-        let idle = (model.idle + IDLE_SPAN * random.fraction()).min(1.0);
+        let background = (model.background + BACKGROUND_SPAN * random.fraction()).min(1.0);
         let is_hot = random.fraction() < HOT;
         Self {
             pods,
             demand,
             outage,
-            model: Model { idle, ..model },
+            model: Model {
+                background,
+                ..model
+            },
             is_hot,
             biases: BTreeMap::new(),
         }
@@ -126,7 +129,7 @@ impl Day {
         let running = &self.pods[minute];
         self.biases
             .retain(|number, _| running.iter().any(|pod| pod.number == *number));
-        let idle = self.model.idle;
+        let background = self.model.background;
         let mut pods = Vec::new();
         for (index, pod) in running.iter().enumerate() {
             let known = self.biases.entry(pod.number);
@@ -141,8 +144,8 @@ impl Day {
             pods.push(PodUsage {
                 pod: pod.number,
                 template: pod.template,
-                idle: idle * bias * heat,
-                work: (1.0 - idle) * cost * bias * heat,
+                background: background * bias * heat,
+                work: (1.0 - background) * cost * bias * heat,
                 warming: warming * heat,
             });
         }

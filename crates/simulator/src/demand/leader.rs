@@ -38,7 +38,7 @@ pub(super) struct PodUsage {
     pub pod: u32,
     pub template: u32,
     /// Its CPU without traffic, and that for each unit of traffic. Noise applies to both.
-    pub idle: f64,
+    pub background: f64,
     pub work: f64,
     /// What it burns besides, while it warms up.
     pub warming: f64,
@@ -163,7 +163,7 @@ impl Source {
         let samples = usage.pods.iter().map(|pod| {
             let traffic = population::received(open[&pod.pod], usage.demand);
             let noise = self.random.factor(self.model.noise);
-            let cpu = (pod.idle + pod.work * traffic) * noise + pod.warming;
+            let cpu = (pod.background + pod.work * traffic) * noise + pod.warming;
             Sample {
                 pod: service.pod_name(pod.pod).into(),
                 load: CORES * cpu.min(limit),

@@ -48,16 +48,16 @@ impl Steady {
         };
         service.route(demand, dead);
 
-        let idle = self.model.idle;
+        let background = self.model.background;
         let mut pods = Vec::new();
         for (pod, &(zone, bias)) in (0..).zip(&self.pods) {
             let cost = if zone == LAST_ZONE { last_cost } else { 1.0 };
             pods.push(PodUsage {
                 pod,
                 template: 0,
-                idle: idle * bias,
+                background: background * bias,
                 // With an even load, each pod's CPU is 1.
-                work: (1.0 - idle) * super::float(self.pods.len()) * cost * bias,
+                work: (1.0 - background) * super::float(self.pods.len()) * cost * bias,
                 warming: 0.0,
             });
         }

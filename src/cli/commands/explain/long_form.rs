@@ -151,7 +151,7 @@ fn cause_and_figures(out: &mut impl Write, service: &ServiceReport) -> io::Resul
         }
     }
 
-    if !matches!(category, Category::Idle | Category::Ineligible) {
+    if !matches!(category, Category::NoReadyEndpoint | Category::Ineligible) {
         if category != Category::Kept {
             port_groups(out, service)?;
         }

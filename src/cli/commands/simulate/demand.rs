@@ -84,7 +84,7 @@ pub(super) fn run(
         seed,
         services: args.services,
         windows: args.windows,
-        idle: args.idle,
+        background: args.idle,
         bias: args.bias,
         noise: args.noise,
         connection_minutes: args.connection_minutes,
@@ -114,7 +114,7 @@ pub(super) fn run(
 
 fn table(out: &mut impl Write, report: &DemandReport) -> io::Result<()> {
     let model = report.model;
-    let idle = words::share(Some(model.idle));
+    let idle = words::share(Some(model.background));
     let bias = words::share(Some(model.bias));
     let noise = words::share(Some(model.noise));
     writeln!(

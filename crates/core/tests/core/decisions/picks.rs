@@ -396,13 +396,13 @@ fn machines_are_skipped_unless_the_service_has_pods_too() {
 #[test]
 fn idle_pods_keep_a_service_from_a_place_but_take_none_away() {
     for (slice, wanted) in [
-        (six_pods(), Pick::Skipped(Skip::IdlePods)),
+        (six_pods(), Pick::Skipped(Skip::Standby)),
         (hinted(six_pods(), LOCAL), Pick::Placed),
         (six_pods().annotated(WEIGHTS, TIME), Pick::Placed),
     ] {
         let mut env = with_leader(json!({}));
         env.add(slice);
-        let Picks(all) = env.leaders_picks(vec![PodSign::IdleBesideWorkers]);
+        let Picks(all) = env.leaders_picks(vec![PodSign::Standby]);
         assert_eq!(all[0].wanted, wanted);
     }
 }

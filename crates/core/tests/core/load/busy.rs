@@ -511,7 +511,7 @@ fn pods_that_fall_to_idle_are_not_lent_while_the_others_stay_busy_and_lent_again
     let demand = [2.4, 0.7, 0.3];
     world.dead = Some('c');
     world.play(4, &demand);
-    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::IdlePods));
+    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Collapse));
     assert!(world.received('c') < 0.1);
     assert!((world.received('a') - world.received('b')).abs() < 1e-9);
 

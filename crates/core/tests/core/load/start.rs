@@ -194,7 +194,7 @@ fn a_start_takes_no_step_while_only_an_elected_pod_works() {
                 "{millicores:?}: {observation:?}"
             );
         }
-        assert_eq!(wait(&world), SpreadWait::IdlePeer, "{millicores:?}");
+        assert_eq!(wait(&world), SpreadWait::Standby, "{millicores:?}");
     }
 }
 

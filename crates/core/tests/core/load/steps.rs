@@ -163,7 +163,7 @@ fn a_pod_without_a_connection_is_no_spare_if_it_has_a_probe_on_the_target_port()
 
     let mut world = without_connections_in_c(Some(8081));
     assert_eq!(world.play(60, &[0.1; 3]), 0);
-    assert_eq!(wait(&world), SpreadWait::IdlePeer);
+    assert_eq!(wait(&world), SpreadWait::Standby);
 }
 
 #[test]
@@ -186,7 +186,7 @@ fn a_sidecar_hides_no_spare_replica() {
         ..Container::named("agent")
     });
     assert_eq!(world.play(40, &[0.12; 3]), 0);
-    assert_eq!(wait(&world), SpreadWait::IdlePeer);
+    assert_eq!(wait(&world), SpreadWait::Standby);
 }
 
 #[test]

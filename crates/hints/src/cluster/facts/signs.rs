@@ -36,8 +36,8 @@ pub struct ServiceSigns {
 impl ServiceSigns {
     /// Whether some pods are idle although the hints send them traffic, and others work. The load
     /// loop then takes no step.
-    pub fn has_idle_peers(&self, tuning: Tuning) -> bool {
-        tuning.spread == EVEN && self.pods.contains(&PodSign::IdleBesideWorkers)
+    pub fn has_standby_pods(&self, tuning: Tuning) -> bool {
+        tuning.spread == EVEN && self.pods.contains(&PodSign::Standby)
     }
 }
 

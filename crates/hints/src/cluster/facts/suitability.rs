@@ -38,7 +38,7 @@ pub enum Objection {
     /// No endpoint is a pod, so neither a safe start nor the load loop protects them.
     Machines,
     /// Without hints, some pods work while others are idle.
-    IdlePods,
+    Standby,
     OpenConnections,
     ResourceClaim,
     /// Whatever manages the Service would revert a change.
@@ -81,7 +81,7 @@ impl Objection {
             Self::Bypass(_) => Skip::Bypass,
             Self::SessionAffinity => Skip::SessionAffinity,
             Self::Machines => Skip::Machines,
-            Self::IdlePods => Skip::IdlePods,
+            Self::Standby => Skip::Standby,
             Self::OpenConnections => Skip::OpenConnections,
             Self::ResourceClaim => Skip::ResourceClaim,
             Self::Owner(skip) => *skip,
@@ -152,8 +152,8 @@ impl Suitability<'_> {
                 all.push(Objection::ResourceClaim);
             }
         }
-        if self.has(PodSign::IdleBesideWorkers) && self.was_never_hinted() {
-            all.push(Objection::IdlePods);
+        if self.has(PodSign::Standby) && self.was_never_hinted() {
+            all.push(Objection::Standby);
         }
         all.extend(other_owner(self.name, self.state).map(Objection::Owner));
 

@@ -27,7 +27,7 @@ pub enum PodSign {
     /// It claims a device of any kind.
     ResourceClaim,
     /// It is ready and idle, while another pod of its Service works.
-    IdleBesideWorkers,
+    Standby,
 }
 
 const SIDECARS: [(&str, PodSign); 3] = [

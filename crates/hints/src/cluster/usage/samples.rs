@@ -194,7 +194,7 @@ impl Samples {
     ///
     /// Example: the apps use 120, 3 and 3 millicores, and each has a sidecar at 25. The sums of
     /// 145, 28 and 28 would pass for work.
-    pub fn has_idle_among(&self, pods: &[PodId]) -> bool {
+    pub fn has_standby_among(&self, pods: &[PodId]) -> bool {
         /// A container with a smaller part of the busiest pod's CPU does not do the pod's work.
         const LEAST_PART: f64 = 0.25;
         let samples = pods.iter().filter_map(|pod| self.of(*pod));
@@ -203,11 +203,11 @@ impl Samples {
         let containers = || pods.iter().flat_map(|pod| self.containers(*pod));
         let large = containers().filter(|(_, cores)| *cores >= LEAST_PART * busiest);
         let large: BTreeSet<NameHash> = large.map(|(name, _)| name).collect();
-        let has_idle = |container: NameHash| {
+        let shows_standby = |container: NameHash| {
             let own = containers().filter(|(name, _)| *name == container);
-            self.has_idle_beside_workers(&own.map(|(_, cores)| cores).collect::<Vec<_>>())
+            self.has_standby(&own.map(|(_, cores)| cores).collect::<Vec<_>>())
         };
-        self.has_idle_beside_workers(&sums) || large.into_iter().any(has_idle)
+        self.has_standby(&sums) || large.into_iter().any(shows_standby)
     }
 
     /// Whether one of these `loads` is idle and another works, although the pods should get the same
@@ -215,7 +215,7 @@ impl Samples {
     ///
     /// Example: 8 millicores are idle beside 15, and so are 40 beside 500. 15 are idle beside 80,
     /// unless a third pod uses 25. 150 beside 400 are work, and so are 6, 10, 14 and 17.
-    fn has_idle_beside_workers(&self, loads: &[f64]) -> bool {
+    fn has_standby(&self, loads: &[f64]) -> bool {
         let mut sorted = loads.to_vec();
         sorted.sort_unstable_by(f64::total_cmp);
         let [.., second, most] = sorted[..] else {

@@ -37,10 +37,10 @@ pub(super) fn name_zones_without_traffic(
     let zones = (0..).take(merged.zones.weights.len());
     let counted = &merged.snapshot.capacity().capacity.zones;
     // An isolation also lists zones without counted nodes. `names_every_zone` does not require their names.
-    let is_idle =
+    let is_weightless =
         |zone: &u16| !merged.zones.has_weight(*zone) && counted[usize::from(*zone)].nodes > 0;
-    let mut idle = zones.filter(is_idle).peekable();
-    if !merged.rules.names_every_zone() || idle.peek().is_none() {
+    let mut weightless = zones.filter(is_weightless).peekable();
+    if !merged.rules.names_every_zone() || weightless.peek().is_none() {
         return Ok(());
     }
 
@@ -53,12 +53,12 @@ pub(super) fn name_zones_without_traffic(
             .binary_search(&region_of(merged, zone))
             .is_ok()
     };
-    let own_if_idle = |member: usize, _| match merged.set.members()[member].zone.counted() {
+    let own_if_no_traffic = |member: usize, _| match merged.set.members()[member].zone.counted() {
         Some(own) if !has_traffic(own) => ZoneSet::one(own),
         _ => ZoneSet::EMPTY,
     };
     // These zones send no traffic, so the reason that `add_unnamed` returns does not matter. A full hint is still an error.
-    add_unnamed(merged, hints, idle, own_if_idle)?;
+    add_unnamed(merged, hints, weightless, own_if_no_traffic)?;
     Ok(())
 }
 

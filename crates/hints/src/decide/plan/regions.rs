@@ -51,7 +51,7 @@ pub(super) fn plan(
     if !merged.ports.iter().any(has_effect) {
         return Err(Reason::NoBetterThanNone { zoneless: None });
     }
-    hint_idle_regions(merged, regions, &mut hints);
+    hint_regions_without_traffic(merged, regions, &mut hints);
     Ok(hints)
 }
 
@@ -201,7 +201,7 @@ impl Region<'_> {
 
 /// Hints the members of regions without traffic. Each member gets its own zone. If that zone is unknown or has no
 /// capacity, the member gets its region's first zone.
-fn hint_idle_regions(merged: &Merged<'_>, regions: &Regions, hints: &mut [ZoneSet]) {
+fn hint_regions_without_traffic(merged: &Merged<'_>, regions: &Regions, hints: &mut [ZoneSet]) {
     let members = merged.set.members().iter().zip(hints);
     for (member, hint) in members.filter(|(_, hint)| hint.is_empty()) {
         let all = (0..).zip(&regions.by_zone);

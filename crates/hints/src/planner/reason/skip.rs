@@ -46,7 +46,9 @@ pub enum Skip {
     /// Its endpoints are not pods.
     Machines,
     /// Some of its pods work while others are idle.
-    IdlePods,
+    #[serde(rename = "IdlePods")]
+    #[strum(serialize = "IdlePods")]
+    Standby,
     /// Neither its ports nor the probes of its pods show HTTP/1.1.
     UnknownProtocol,
     /// A pod has stayed full under equal hints, beside pods with room.
@@ -78,7 +80,7 @@ impl Skip {
             Self::NoGain => "no gain",
             Self::RewriteLimit => "limit on rewrites",
             Self::Machines => "its endpoints are not pods",
-            Self::IdlePods => "some pods are idle",
+            Self::Standby => "some pods are idle",
             Self::UnknownProtocol => "unknown protocol",
             Self::FullPod => "a pod stayed full",
             Self::Waiting => "not picked yet",
@@ -136,7 +138,7 @@ impl Skip {
                 "its endpoints are not pods, so their load can't be measured",
                 ASK,
             ),
-            Self::IdlePods => (
+            Self::Standby => (
                 "some of its pods work while others are idle, so hints could leave a zone with \
                  only pods that do not listen",
                 "if only an elected pod listens, leave it without hints; if clients keep their \

@@ -12,7 +12,7 @@ use crate::sample::namespace::CachedService;
 use crate::sample::routing::{Routing, float, mean};
 use crate::sample::zone_means::{quietest, zone_means};
 
-/// Idle CPU does not move, so this fraction of the planned move is enough.
+/// Background CPU does not move, so this fraction of the planned move is enough.
 const LEAST_EFFECT: f64 = 0.35;
 
 /// Noise would decide a check whose plan is less than this fraction of the average load.

@@ -3,7 +3,7 @@
 //! | the load lags | then |
 //! |---|---|
 //! | for seven windows | the loop pauses, and the starting weights apply. Busy pods end that |
-//! | for two windows under a spread, and the pods' load has fallen to idle | their zone is *unlent*: its pods serve no other |
+//! | for two windows under a spread, and the pods' load has collapsed | their zone is *unlent*: its pods serve no other |
 //!
 //! A window in which the load comes closer does not count, because that is how pools recycle their connections. Nor does one
 //! with busy pods count toward a pause: open connections look like that, and the next reconnect ends the overload. If a pause
@@ -34,9 +34,9 @@ const PAUSE_WINDOWS: usize = 120;
 /// A zone stays unlent for so many windows. Others may need its pods, so a pause is longer.
 const UNLENT_WINDOWS: usize = 30;
 
-/// Pods that were idle work again once their load has doubled.
-pub(crate) fn works_again(load: f64, idle_load: f64) -> bool {
-    NO_WORK * load > idle_load
+/// Pods whose load has collapsed work again once it has doubled.
+pub(crate) fn works_again(load: f64, collapsed_load: f64) -> bool {
+    NO_WORK * load > collapsed_load
 }
 
 /// The zone whose pods have the least load, in a window in which the load does not follow the hints.
@@ -61,13 +61,13 @@ pub(crate) enum Response {
         since: usize,
         lag: Lag,
         /// The mean load of the zone's pods, if the next spread must not lend them.
-        idle_load: Option<f64>,
+        collapsed_load: Option<f64>,
     },
     Unlent {
         since: usize,
         lag: Lag,
         /// The mean load of the zone's pods when it began.
-        idle_load: f64,
+        collapsed_load: f64,
     },
 }
 
@@ -87,7 +87,7 @@ pub(crate) struct Circumstances {
     pub forbids_pause: bool,
     /// The mean load of the pods that lag.
     pub load: f64,
-    pub has_fallen_to_idle: bool,
+    pub has_collapsed: bool,
 }
 
 impl Response {
@@ -107,19 +107,19 @@ impl Response {
         }
 
         let since = now.window;
-        if now.has_spread && now.has_fallen_to_idle && has_stayed {
-            let idle_load = now.load;
+        if now.has_spread && now.has_collapsed && has_stayed {
+            let collapsed_load = now.load;
             *self = Self::Unlent {
                 since,
                 lag,
-                idle_load,
+                collapsed_load,
             };
         } else if count >= MAX_COUNT {
-            let idle_load = if now.has_spread { Some(now.load) } else { None };
+            let collapsed_load = if now.has_spread { Some(now.load) } else { None };
             *self = Self::Paused {
                 since,
                 lag,
-                idle_load,
+                collapsed_load,
             };
         } else {
             *self = Self::Lags { count, lag };
@@ -134,12 +134,17 @@ impl Response {
 
     /// Busy pods can't wait for the end of a pause.
     pub fn end_pause(&mut self, window: usize) {
-        if let Self::Paused { lag, idle_load, .. } = self {
-            *self = match *idle_load {
-                Some(idle_load) => Self::Unlent {
+        if let Self::Paused {
+            lag,
+            collapsed_load,
+            ..
+        } = self
+        {
+            *self = match *collapsed_load {
+                Some(collapsed_load) => Self::Unlent {
                     since: window,
                     lag: lag.clone(),
-                    idle_load,
+                    collapsed_load,
                 },
                 None => Self::default(),
             };
@@ -164,7 +169,7 @@ impl Response {
     /// What a step waits for. Pods that lag a little do work, and may just have a faster CPU.
     pub fn wait(&self) -> Option<SpreadWait> {
         match self {
-            Self::Unlent { .. } => Some(SpreadWait::IdlePods),
+            Self::Unlent { .. } => Some(SpreadWait::Collapse),
             Self::Lags { lag, .. } if lag.remaining < NO_WORK => Some(SpreadWait::Lag),
             _ => None,
         }
@@ -184,9 +189,10 @@ impl Response {
             Self::Unlent {
                 since,
                 lag,
-                idle_load,
+                collapsed_load,
             } => {
-                let works = load_of(&lag.zone).is_some_and(|load| works_again(load, *idle_load));
+                let works =
+                    load_of(&lag.zone).is_some_and(|load| works_again(load, *collapsed_load));
                 works || window - *since > UNLENT_WINDOWS
             }
             Self::Follows { .. } | Self::Lags { .. } => false,

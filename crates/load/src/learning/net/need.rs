@@ -27,7 +27,7 @@ struct Traffic {
     shares: Vec<f64>,
     /// How many pods it needs, without a reserve.
     pods: f64,
-    idle_zone: Option<usize>,
+    collapsed_zone: Option<usize>,
 }
 
 /// What an update does to the hints.
@@ -86,8 +86,8 @@ pub(super) fn raise(
     if service.is_helped() && measured.hot_zones.is_empty() {
         zone_shares = &service.present;
     }
-    let idle_zone = held_zone(shared, reading);
-    let traffic = Traffic::new(service, zone_shares, measured.pods, idle_zone);
+    let collapsed_zone = held_zone(shared, reading);
+    let traffic = Traffic::new(service, zone_shares, measured.pods, collapsed_zone);
     let comparison = Comparison::new(service, &traffic.shares);
     let recent = stored_need(service).min(shared.needs.highest());
     let with_reserve = RESERVE * traffic.pods;
@@ -174,15 +174,17 @@ pub(super) fn lower(shared: &Shared, reading: Reading<'_>) -> Option<WeightsUpda
     }
 }
 
-/// The zone whose pods have fallen idle, for as long as they count as possibly broken.
+/// The zone whose load has collapsed, for as long as its pods count as possibly broken.
 fn held_zone(shared: &Shared, reading: Reading<'_>) -> Option<usize> {
-    shared.idle_hold(reading)?;
-    reading.service.zone_number(shared.baseline.idle_zone()?)
+    shared.collapse_hold(reading)?;
+    reading
+        .service
+        .zone_number(shared.baseline.collapsed_zone()?)
 }
 
 impl Traffic {
     /// The measured `shares` of so many `pods`. Broken pods use no CPU although their clients
-    /// remain, so an `idle_zone` counts with what is stored for it.
+    /// remain, so a `collapsed_zone` counts with what is stored for it.
     ///
     /// Example: without the reserve, one pod is stored for each of three zones. The samples show
     /// 2, 1 and 0. The traffic then needs four pods, with the shares 50, 25 and 25 %.
@@ -190,24 +192,24 @@ impl Traffic {
         service: &CachedService<'_>,
         shares: &[f64],
         pods: f64,
-        idle_zone: Option<usize>,
+        collapsed_zone: Option<usize>,
     ) -> Self {
-        if let Some(idle) = idle_zone
+        if let Some(collapsed) = collapsed_zone
             && pods > 0.0
         {
             let mut by_zone: Vec<f64> = shares.iter().map(|share| share * pods).collect();
-            let stored = service.present[idle] * stored_need(service) / RESERVE;
-            by_zone[idle] = by_zone[idle].max(stored);
+            let stored = service.present[collapsed] * stored_need(service) / RESERVE;
+            by_zone[collapsed] = by_zone[collapsed].max(stored);
             return Self {
                 shares: normalize(by_zone.iter().copied()),
                 pods: by_zone.iter().sum(),
-                idle_zone,
+                collapsed_zone,
             };
         }
         Self {
             shares: shares.to_vec(),
             pods,
-            idle_zone: None,
+            collapsed_zone: None,
         }
     }
 
@@ -249,7 +251,7 @@ impl Traffic {
     }
 
     /// The update to these shares and a need of so many `pods`. `None` if it would send more
-    /// traffic to the idle zone.
+    /// traffic to the collapsed zone.
     fn store(&self, service: &CachedService<'_>, pods: f64) -> Option<(WeightsUpdate, Effect)> {
         let comparison = Comparison::new(service, &self.shares).with_need(Some(Need::of(pods)));
         let mut update = comparison
@@ -260,7 +262,7 @@ impl Traffic {
             return Some((update, Effect::SameHints));
         }
         if self
-            .idle_zone
+            .collapsed_zone
             .is_some_and(|zone| comparison.sends_more_to(zone, &planned))
         {
             return None;

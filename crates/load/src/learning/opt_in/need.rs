@@ -27,7 +27,7 @@ pub(super) fn shrink(
     let stored = service.tuning();
     // The pods of a zone whose load has just ended may be dead, and a higher need would lend them.
     // No threshold changes the hints of the widest spread, and its next step stores the need.
-    if shared.idle_hold(reading).is_some() || stored.spread == WIDEST {
+    if shared.collapse_hold(reading).is_some() || stored.spread == WIDEST {
         return None;
     }
     if service.is_raised_by(stored)

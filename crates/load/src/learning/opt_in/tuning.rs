@@ -29,13 +29,13 @@ impl OptInMemory {
         if let Some(wait) = self.outage.wait(reading) {
             return Err(wait);
         }
-        if let Some(wait) = self.idle.wait() {
+        if let Some(wait) = self.lull.wait() {
             return Err(wait);
         }
         if !service.has_own_spread() {
             return Ok(None);
         }
-        if let Some(wait) = self.idle_peers.wait(reading.window) {
+        if let Some(wait) = self.standby.wait(reading.window) {
             return Err(wait);
         }
         let tuning = service.tuning();
@@ -45,8 +45,8 @@ impl OptInMemory {
         } else {
             shared.cause_of_step(reading)?
         };
-        let after_idle = self.idle.windows_left(reading.window);
-        let samples = self.means.missing_samples().max(after_idle);
+        let after_lull = self.lull.windows_left(reading.window);
+        let samples = self.means.missing_samples().max(after_lull);
         if samples > 0 {
             return Err(SpreadWait::Samples(samples));
         }

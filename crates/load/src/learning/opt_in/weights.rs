@@ -5,8 +5,8 @@
 //! 1. With new samples, the estimate of the demand fades toward the starting weights. Without any,
 //!    the weights stay (`outage.rs`), unless callers or `zone-weights` change.
 //! 2. If the load does not follow the hints, the window teaches nothing. `lag.rs` says what happens if that lasts.
-//!    Nor does the estimate move while the pods are idle, or a new pod has had no traffic yet.
-//! 3. Any other window moves the estimate by one step, unless a zone has fallen idle.
+//!    Nor does the estimate move in a lull, or while a new pod has had no traffic yet.
+//! 3. Any other window moves the estimate by one step, unless a zone has collapsed.
 //! 4. The estimate becomes the weights if the hints overload a pod under it, or keep much less traffic in its zone.
 
 use zonewise_hints::cluster::metadata::need::Need;
@@ -122,7 +122,7 @@ impl OptInMemory {
         // 1. Fade. A spread can hide the demand, and needs the last estimate for its next step.
         let has_spread = service.tuning().spread > 0;
         let has_unused_pods = self.unused.distort(reading);
-        let lacks_evidence = self.idle.wait().is_some() || has_unused_pods;
+        let lacks_evidence = self.lull.wait().is_some() || has_unused_pods;
         if !has_spread && !lacks_evidence && reading.is_new {
             shared.demand.fade();
         }
@@ -148,7 +148,7 @@ impl OptInMemory {
         }
 
         if !matches!(evidence, Evidence::ZoneFails(_))
-            && let Some(hold) = shared.idle_hold(reading)
+            && let Some(hold) = shared.collapse_hold(reading)
         {
             return Err(hold);
         }
@@ -166,7 +166,7 @@ impl OptInMemory {
                 if service.is_at_first_step {
                     return Ok(None);
                 }
-                // The estimate guesses the idle CPU, so it can see an overload in a load that is exactly as planned.
+                // The estimate guesses the background CPU, so it can see an overload in a load that is exactly as planned.
                 let threshold = service.threshold().as_fraction();
                 let is_uneven = pod_loads.fit.worst_overload > threshold + ROUNDING;
                 let review = self.review_weights(shared, is_uneven, callers_moved, reading);
@@ -228,7 +228,7 @@ impl OptInMemory {
             return Ok(None);
         };
 
-        // The guess of the idle CPU errs differently under other hints. So weights that were chosen
+        // The guess of the background CPU errs differently under other hints. So weights that were chosen
         // for more traffic in zone can show a slight overload, and the earlier ones a gain again.
         let is_for_locality = shared.last_cause == Some(ChangeCause::Locality);
         let tolerance = if is_for_locality {
@@ -349,7 +349,7 @@ fn more_local_weights(estimate: &[f64], reading: Reading<'_>) -> Option<Vec<f64>
         return Some(estimate.to_vec());
     }
 
-    // Where zones share pods, the estimate's guess of the idle CPU can hide an even demand. Starting weights are only a guess
+    // Where zones share pods, the estimate's guess of the background CPU can hide an even demand. Starting weights are only a guess
     // too, so they also give way to the samples as they are, unless the estimate clearly objects.
     let fit = &reading.pod_loads?.fit;
     let sampled = fit.shares();

@@ -54,7 +54,7 @@ pub(super) fn start(advice: &Advice<'_>) -> Option<String> {
 fn next_step(advice: &Advice<'_>, tuning: Tuning) -> String {
     const ONE_CORE: &str =
         "It counts at most one core for a container, unless a sample shows more or you set";
-    if advice.has_idle_peers() {
+    if advice.has_standby_pods() {
         return "The next step waits until all pods work.".into();
     }
     if advice.run.is_at_first_step() {

@@ -73,8 +73,8 @@ impl Subject<'_> {
                 Skip::Machines.brief(),
                 "Its endpoints are not pods, so zonewise can't measure whether hints overload them.",
             )),
-            Objection::IdlePods => Some(ActionVerdict::none(
-                Skip::IdlePods.brief(),
+            Objection::Standby => Some(ActionVerdict::none(
+                Skip::Standby.brief(),
                 "Some of its pods work while others are idle. If only an elected pod listens, \
                  hints would cut zones off from it. If clients keep their connections, first limit \
                  their age, as in docs/connections.md.",

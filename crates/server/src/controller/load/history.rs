@@ -430,7 +430,7 @@ impl ServiceHistory {
             !was_starting && is_learned != has_learned(&snapshot, params.as_ref());
         let needs_event = (starts_or_ends_learning && record.is_noticeable())
             || cause.is_help()
-            || cause == ChangeCause::IdlePods;
+            || cause == ChangeCause::Collapse;
         let mut event = None;
         if was_starting && !is_starting {
             event = Some(ProposalEvent::StartEnded);

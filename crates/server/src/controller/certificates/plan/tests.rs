@@ -89,7 +89,7 @@ fn settled(data: &Data, rules: &CertificateRules, now: OffsetDateTime) -> Data {
     data
 }
 
-const IDLE: CertificatePlan = CertificatePlan {
+const NOTHING_DUE: CertificatePlan = CertificatePlan {
     ca: CaStep::Keep,
     server: None,
 };
@@ -114,7 +114,7 @@ fn assert_good(data: &Data, rules: &CertificateRules, now: OffsetDateTime) {
     trusts(&data[BUNDLE], &server, now).unwrap();
     assert!(contents.bundle.len() <= MAX_OTHER_CAS + 2);
     let (due, after) = sync(data, rules, &context_at(now));
-    assert_eq!(due, IDLE, "reconciling is idempotent");
+    assert_eq!(due, NOTHING_DUE, "reconciling is idempotent");
     assert_eq!(&after, data);
 }
 
@@ -411,7 +411,7 @@ fn the_first_certificate_is_backdated_and_has_the_configured_lifetime() {
 fn a_certificate_is_renewed_after_two_thirds_of_its_lifetime_and_ca_and_bundle_stay() {
     let (rules, data) = new_secret();
     let at = |minutes| context_at(start() + Duration::minutes(minutes));
-    assert_eq!(sync(&data, &rules, &at(39)).0, IDLE);
+    assert_eq!(sync(&data, &rules, &at(39)).0, NOTHING_DUE);
     let (due, after) = sync(&data, &rules, &at(41));
     assert_eq!(
         (due.ca, due.server),
@@ -428,7 +428,11 @@ fn a_clock_that_is_wrong_by_less_than_an_hour_changes_nothing() {
     let (rules, data) = new_secret();
     for minutes in [-59, 39] {
         let at = start() + Duration::minutes(minutes);
-        assert_eq!(sync(&data, &rules, &context_at(at)).0, IDLE, "{minutes}");
+        assert_eq!(
+            sync(&data, &rules, &context_at(at)).0,
+            NOTHING_DUE,
+            "{minutes}"
+        );
         let server = Contents::read(&data).server.unwrap();
         trusts(&data[BUNDLE], &server, at).unwrap();
     }
@@ -495,14 +499,17 @@ fn a_restored_secret_keeps_the_serving_certificates_ca() {
         ..context_at(start())
     };
     let (due, after) = sync(&older, &rules, &context);
-    assert_eq!(due, IDLE, "the older CA and its certificate are good");
+    assert_eq!(
+        due, NOTHING_DUE,
+        "the older CA and its certificate are good"
+    );
     assert_eq!(after[CERTIFICATE], older[CERTIFICATE]);
     let offered = Contents::read(&after).server.unwrap();
     for server in [&served, &offered] {
         trusts(&after[BUNDLE], server, start()).unwrap();
     }
     let (due, again) = sync(&after, &rules, &context);
-    assert_eq!((due, again), (IDLE, after.clone()), "once is enough");
+    assert_eq!((due, again), (NOTHING_DUE, after.clone()), "once is enough");
     let over = start() + rules.ca_lifetime();
     let context = RenewalContext {
         now: over,
@@ -636,7 +643,7 @@ fn a_next_ca_that_api_servers_reject_never_signs() {
         ..context_at(start())
     };
     let (due, after) = sync(&useless, &rules, &context);
-    assert_eq!(due, IDLE);
+    assert_eq!(due, NOTHING_DUE);
     assert_eq!(after[CA_KEY], data[CA_KEY]);
     assert!(!after.contains_key(NEXT_CA_KEY));
 }

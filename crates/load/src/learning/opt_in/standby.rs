@@ -12,12 +12,12 @@ use crate::sample::routing::{Pod, mean};
 use crate::state::spread::SpreadWait;
 
 #[derive(Debug, Default)]
-pub(super) struct IdlePeerWatch {
+pub(super) struct StandbyWatch {
     /// The last window that showed such pods.
     seen_in: Option<usize>,
 }
 
-impl IdlePeerWatch {
+impl StandbyWatch {
     /// Ends a window.
     pub(super) fn observe(&mut self, reading: Reading<'_>) {
         let Some(pod_loads) = reading.pod_loads else {
@@ -40,7 +40,7 @@ impl IdlePeerWatch {
         for peers in routing.peers().map(settled) {
             // The pods of a zone without clients differ only by chance.
             let has_traffic = peers.iter().any(|pod| load_of(*pod) >= Some(average));
-            if has_traffic && service.samples().has_idle_among(&peers) {
+            if has_traffic && service.samples().has_standby_among(&peers) {
                 self.seen_in = Some(reading.window);
             }
         }
@@ -49,7 +49,7 @@ impl IdlePeerWatch {
     /// One sample can make an idle pod look like work, so the wait outlasts the last sign.
     pub(super) fn wait(&self, window: usize) -> Option<SpreadWait> {
         if window - self.seen_in? < WINDOWS {
-            return Some(SpreadWait::IdlePeer);
+            return Some(SpreadWait::Standby);
         }
         None
     }
