@@ -337,8 +337,10 @@ impl<'a, 'b> Container<'a, 'b> {
         !self.busy.is_empty() || !self.spinning.is_empty()
     }
 
-    fn rank(&self) -> (bool, bool, f64) {
-        (self.has_busy_pods(), self.is_telling, self.fullness)
+    /// The cores break a tie, which the random order of the containers' hashes would break otherwise.
+    fn rank(&self) -> (bool, bool, f64, f64) {
+        let cores = mean(self.pods.iter().map(|it| it.usage.cores));
+        (self.has_busy_pods(), self.is_telling, self.fullness, cores)
     }
 }
 
