@@ -440,7 +440,11 @@ impl<'a> Advice<'a> {
         self.signs.has_standby_pods(self.run.snapshot.tuning())
     }
 
-    pub(crate) fn objects(&self, objection: &Objection) -> bool {
+    pub(crate) fn objections(&self) -> &[Objection] {
+        &self.objections
+    }
+
+    fn objects(&self, objection: &Objection) -> bool {
         self.objections.contains(objection)
     }
 

@@ -3,6 +3,7 @@
 pub(super) mod build;
 pub(super) mod category;
 mod caveats;
+pub(crate) mod connections;
 mod counting;
 pub(super) mod diagnosis;
 pub(super) mod exposure;

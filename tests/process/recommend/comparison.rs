@@ -198,22 +198,41 @@ fn a_row_shows_its_risks_beside_what_is_not_judged() {
 }
 
 #[test]
-fn explain_does_not_call_a_service_well_that_is_at_risk_by_connections() {
-    for (pods, millicores, is_at_risk) in [
-        (TWO_EACH, 300, true),
-        (TWO_EACH, 50, false),
-        ([3, 0, 0], 400, false),
+fn explain_and_recommend_doubt_the_same_open_connections() {
+    let api = |pods, millicores| grpc(Workload::new("shop/api", pods, millicores));
+    let hinted = |pods, millicores| api(pods, millicores).in_same_zone();
+    let kafka = json!({"spec": {"ports": [{"name": "tcp-kafka", "port": 9092}]}});
+    let observed = api(TWO_EACH, 300)
+        .annotated("zonewise.dev/heuristic", "Overlap")
+        .annotated("zonewise.dev/mode", "Observe");
+    for (name, workload, is_in_doubt) in [
+        ("busy", hinted(TWO_EACH, 300), true),
+        ("idle", hinted(TWO_EACH, 0), true),
+        ("quiet", hinted(TWO_EACH, 50), false),
+        ("in one zone", hinted([3, 0, 0], 400), false),
+        ("Kafka", hinted(TWO_EACH, 300).merged(&kafka), false),
+        ("observed", observed, false),
     ] {
-        let api = grpc(Workload::new("shop/api", pods, millicores).in_same_zone());
-        let folder = cluster(&[], &[api]);
+        let folder = cluster(&[], &[workload]);
         let report = recommend(&folder, "");
-        let at_risk = &report["comparison"]["today"]["atRiskByConnections"];
-        assert_eq!(*at_risk == json!(["shop/api"]), is_at_risk, "{at_risk}");
+        let today = &report["comparison"]["today"];
+        let lists = [&today["atRiskByConnections"], &today["notJudged"]];
+        assert_eq!(lists.contains(&&json!(["shop/api"])), is_in_doubt, "{name}");
+
         let explained = folder.run("explain -f a shop/api -o json");
         let explained: Value = serde_json::from_str(stdout(&explained)).unwrap();
-        let verdict = explained["services"][0]["verdict"].to_string();
-        assert_eq!(verdict.contains("connections.md"), is_at_risk, "{verdict}");
+        let message = &explained["services"][0]["verdict"]["message"];
+        let message = message.as_str().unwrap();
+        assert_eq!(message.contains("connections.md"), is_in_doubt, "{name}");
     }
+}
+
+#[test]
+fn open_connections_are_a_risk_under_prefer_same_node_too() {
+    let same_node = json!({"spec": {"trafficDistribution": "PreferSameNode"}});
+    let api = grpc(Workload::new("shop/api", TWO_EACH, 300).in_same_zone());
+    let service = advice_for(api.merged(&same_node));
+    assert_eq!(service["reason"], "hints on open connections");
 }
 
 #[test]

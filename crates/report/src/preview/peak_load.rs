@@ -91,6 +91,11 @@ impl PeakLoad {
         self.busiest >= BUSY - ROUNDING
     }
 
+    /// Whether the pods are idle, and no history shows their traffic.
+    pub(crate) fn shows_no_peak(&self) -> bool {
+        self.is_idle && !self.has_history
+    }
+
     /// `has_real_hints` is false if the hints in the cluster are only assumed.
     fn under_hints(
         survey: &Survey<'_>,

@@ -410,9 +410,7 @@ impl Subject<'_> {
             Some(ReasonName::OtherHeuristic) => {
                 return opted_out("Its topology-mode belongs to another implementation.");
             }
-            Some(ReasonName::PreferSameNode) => {
-                return Some(fine("It has PreferSameNode."));
-            }
+            Some(ReasonName::PreferSameNode) => return Some(self.with_same_node()),
             _ => {}
         }
         if self.record.hints_unused.is_some() {

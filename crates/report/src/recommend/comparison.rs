@@ -22,9 +22,9 @@ use crate::input::survey::Survey;
 use crate::lists::bypassed::bypass_caveat;
 use crate::lists::list::is_local;
 use crate::preview::assumption::with_field;
-use crate::preview::{Filling, PeakLoad, UnderSameZone};
+use crate::preview::{Filling, UnderSameZone};
 use crate::records::category::Category;
-use crate::records::row::ServiceRow;
+use crate::records::connections::ConnectionRisk;
 use crate::safety_net::NetState;
 
 /// The key `comparison` of the JSON output.
@@ -130,11 +130,7 @@ impl Comparison {
         let cost = cost_of_all_bytes(survey, name);
         for (outcome, in_zone, hints) in [
             (&mut self.without_hints, unhinted, Hints::None),
-            (
-                &mut self.today,
-                steps.now,
-                hints_today(survey, choice, unhinted),
-            ),
+            (&mut self.today, steps.now, hints_today(survey, choice)),
             (&mut self.prefer_same_zone, with_field, Hints::OfKubernetes),
             (
                 &mut self.plan,
@@ -198,7 +194,7 @@ impl Risks {
                 ..Self::default()
             };
         };
-        let connections = ConnectionRisk::of(load, &choice.row, objections);
+        let connections = ConnectionRisk::at_peak(load, &choice.row, objections);
 
         // A risk that rests on a guess is neither claimed nor ruled out.
         let fills_one_thread =
@@ -207,38 +203,10 @@ impl Risks {
         Self {
             filling: same_zone.fills_a_pod(load.mean_with_threads),
             by_connections: connections == ConnectionRisk::Known,
-            is_unknown: is_unknown_if_protected || fills_one_thread || shows_no_peak(load),
+            is_unknown: is_unknown_if_protected || fills_one_thread || load.shows_no_peak(),
             is_unknown_if_protected,
         }
     }
-}
-
-/// Whether clients that keep their connections could fill a pod under hints.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum ConnectionRisk {
-    None,
-    Unknown,
-    Known,
-}
-
-impl ConnectionRisk {
-    pub(super) fn of(load: &PeakLoad, row: &ServiceRow, objections: &[Objection]) -> Self {
-        let stays_open = objections.contains(&Objection::OpenConnections);
-        let may_stay_open = stays_open || objections.contains(&Objection::UnknownProtocol);
-        if stays_open && row.outgrows_a_pod(load.mean_with_threads) {
-            Self::Known
-        } else if (may_stay_open && row.outgrows_a_pod(load.mean))
-            || (stays_open && shows_no_peak(load))
-        {
-            Self::Unknown
-        } else {
-            Self::None
-        }
-    }
-}
-
-fn shows_no_peak(load: &PeakLoad) -> bool {
-    load.is_idle && !load.has_history
 }
 
 fn would_follow_the_field(survey: &Survey<'_>, choice: &Choice, objections: &[Objection]) -> bool {
@@ -250,10 +218,9 @@ fn would_follow_the_field(survey: &Survey<'_>, choice: &Choice, objections: &[Ob
 }
 
 /// Files don't show whether zonewise runs, unless it has stored something.
-fn hints_today(survey: &Survey<'_>, choice: &Choice, unhinted: f64) -> Hints {
+fn hints_today(survey: &Survey<'_>, choice: &Choice) -> Hints {
     let row = &choice.row;
-    let planned = row.now.in_zone_share.unwrap_or(0.0) + row.uncounted_in_zone.unwrap_or(0.0);
-    if planned - unhinted < MIN_CHANGE {
+    if !row.gains_by_stored_hints() {
         return Hints::None;
     }
     let state = survey.cluster.service(&choice.service).unwrap_or_default();

@@ -1,7 +1,6 @@
 //! The first line about a Service: whether all is well, and what ends an overload now.
 
 use serde::{Deserialize, Serialize};
-use zonewise_hints::cluster::facts::suitability::Objection;
 use zonewise_hints::cluster::metadata::annotations::SPREAD;
 use zonewise_hints::cluster::usage::utilization::{BUSY, Pressure, Utilization};
 use zonewise_hints::picks::overlap_gain;
@@ -12,6 +11,7 @@ use zonewise_hints::words::{busiest, count, share, short_list};
 use zonewise_load::Silence;
 
 use super::category::Category;
+use super::connections::ConnectionRisk;
 use super::row::ServiceRow;
 use super::trouble::Trouble;
 use crate::advice::Advice;
@@ -47,6 +47,9 @@ pub struct Diagnosis {
     /// The shell command that evens the traffic, if that helps and a setting of the Service does it.
     /// For a Service that is skipped for its unknown protocol, the command states that.
     pub command: Option<String>,
+    /// Whether the message asks for a limit on the age of connections.
+    #[serde(skip)]
+    pub(crate) advises_age_limit: bool,
 }
 
 impl Diagnosis {
@@ -89,7 +92,8 @@ impl Diagnosis {
     ) -> Self {
         let mut verdict = match unknown_load(run, row, load) {
             Some(message) => Self::new(Condition::NotMeasured, message.into()),
-            None => Self::new(Condition::Healthy, healthy(run, row, advice)),
+            None => Self::of_open_connections(run, row, advice)
+                .unwrap_or_else(|| Self::new(Condition::Healthy, healthy(run, row, advice))),
         };
         if run.overall.reason == Some(Reason::Skipped(Skip::UnknownProtocol))
             && overlap_gain(run.cluster, run.service, run.settings) >= Some(MIN_CHANGE)
@@ -102,6 +106,27 @@ impl Diagnosis {
             verdict.command = Some(command);
         }
         verdict
+    }
+
+    /// `None` unless the hints could let open connections fill a pod.
+    fn of_open_connections(
+        run: &DryRun<'_>,
+        row: &ServiceRow,
+        advice: &Advice<'_>,
+    ) -> Option<Self> {
+        let doubt = match ConnectionRisk::now(run, row, advice.objections()) {
+            ConnectionRisk::None => return None,
+            ConnectionRisk::Unknown => "nothing shows that one pod has room for them all",
+            ConnectionRisk::Known => "one pod has no room for them all",
+        };
+        let message = format!(
+            "No pod is overloaded, but clients may keep their connections, and {doubt}. Hints \
+             can't move those away from a full pod, so limit their age, as in docs/connections.md."
+        );
+        Some(Self {
+            advises_age_limit: true,
+            ..Self::new(Condition::Healthy, message)
+        })
     }
 
     fn of_overload(
@@ -135,6 +160,7 @@ impl Diagnosis {
             state,
             message,
             command: None,
+            advises_age_limit: false,
         }
     }
 
@@ -159,9 +185,8 @@ impl Diagnosis {
             message.push_str(" If other regions have headroom, this command lets them help now:");
         }
         Self {
-            state: Condition::ShortOfCpu,
-            message,
             command,
+            ..Self::new(Condition::ShortOfCpu, message)
         }
     }
 
@@ -192,10 +217,10 @@ impl Diagnosis {
                 quoted(run.service)
             ),
         };
+        let message = format!("Hints overload a pod.{load} {next}");
         Self {
-            state: Condition::HintsOverload,
-            message: format!("Hints overload a pod.{load} {next}"),
             command,
+            ..Self::new(Condition::HintsOverload, message)
         }
     }
 }
@@ -274,24 +299,12 @@ fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
         _ if run.has_guessed_nodes && run.overall.params.is_some() => {
             "only the Nodes could confirm the hints."
         }
-        _ if may_pin_too_much(run, row, advice) => {
-            "clients may keep their connections, and hints can't move those away from a full pod. \
-             Limit their age, as in docs/connections.md."
-        }
         _ if row.uneven => {
             return "All is well. The load is uneven, but every pod has headroom.".into();
         }
         _ => return "All is well.".into(),
     };
     format!("No pod is overloaded, but {reservation}")
-}
-
-/// Whether the hints could let open connections fill a pod, at the measured load.
-fn may_pin_too_much(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> bool {
-    let mean = run.cpu.pods.and_then(|it| it.mean_fullness());
-    advice.objects(&Objection::OpenConnections)
-        && row.gains_by_hints()
-        && mean.is_some_and(|it| row.outgrows_a_pod(it))
 }
 
 /// A sentence about the busiest pod, after a space. It is empty if nothing is measured.

@@ -8,13 +8,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use zonewise_hints::cluster::split;
 use zonewise_hints::cluster::usage::utilization::Pressure;
-use zonewise_hints::decide::policy::headroom::NET_TARGET;
 use zonewise_hints::decide::{Decision, Verdict};
 use zonewise_hints::planner::reason::{Reason, ReasonName};
 use zonewise_hints::settings::Mode;
 use zonewise_hints::trials::MIN_CHANGE;
 use zonewise_hints::words::{Keyword, count, share};
-use zonewise_load::{fits_one_pod, float, has_headroom};
+use zonewise_load::has_headroom;
 
 use super::category::Category;
 use super::counting::{Counting, has_unknown_share};
@@ -364,16 +363,11 @@ impl ServiceRow {
         self.measured.as_ref().is_some_and(|it| it.overloaded)
     }
 
-    /// Whether its planned hints keep more traffic in zone than no hints do.
-    pub(crate) fn gains_by_hints(&self) -> bool {
-        let shares = self.planned_in_zone.zip(self.without_hints.in_zone_share);
-        shares.is_some_and(|(planned, unhinted)| planned - unhinted >= MIN_CHANGE)
-    }
-
-    /// Whether one pod could not carry all traffic, if the average pod uses the share `mean` of its
-    /// capacity.
-    pub(crate) fn outgrows_a_pod(&self, mean: f64) -> bool {
-        !fits_one_pod(mean * float(self.ready_endpoints) / NET_TARGET)
+    /// Whether its stored hints keep more traffic in zone than no hints do, counted or not.
+    pub(crate) fn gains_by_stored_hints(&self) -> bool {
+        let uncounted = self.uncounted_in_zone.unwrap_or(0.0);
+        let shares = self.now.in_zone_share.zip(self.without_hints.in_zone_share);
+        shares.is_some_and(|(now, unhinted)| now + uncounted - unhinted >= MIN_CHANGE)
     }
 
     /// The reason, unless there is none or this version does not know it.

@@ -5,7 +5,6 @@ use zonewise_hints::words::share;
 
 use super::{FEW_PODS, Subject, UNPROTECTED, fine};
 use crate::advice::findings::INVALID_ANNOTATION;
-use crate::recommend::comparison::ConnectionRisk;
 use crate::recommend::verdict::{AGE_LIMIT, ActionVerdict, MORE_CPU, WhyNoAction};
 use crate::records::category::Category;
 use crate::records::diagnosis::{Condition, Diagnosis};
@@ -50,28 +49,17 @@ impl Subject<'_> {
             Condition::NotMeasured => {
                 ActionVerdict::held_back(WhyNoAction::Done, "its headroom is unknown", message)
             }
-            Condition::Healthy => self.by_connections().unwrap_or_else(|| fine(message)),
+            Condition::Healthy if diagnosis.advises_age_limit => open_connections(message),
+            Condition::Healthy => fine(message),
         }
     }
 
-    /// `None` unless its hints could let open connections fill a pod.
-    fn by_connections(&self) -> Option<ActionVerdict> {
-        if !self.row.gains_by_hints() {
-            return None;
+    /// zonewise leaves such a Service alone, but Kubernetes gives it zone hints too.
+    pub(super) fn with_same_node(&self) -> ActionVerdict {
+        match self.diagnosis() {
+            Some(diagnosis) if diagnosis.advises_age_limit => open_connections(diagnosis.message),
+            _ => fine("It has PreferSameNode."),
         }
-        let doubt = match ConnectionRisk::of(&self.measure().ok()?, self.row, &self.objections) {
-            ConnectionRisk::None => return None,
-            ConnectionRisk::Unknown => "nothing shows that one pod could carry them all",
-            ConnectionRisk::Known => "one pod could not carry them all",
-        };
-        let message = format!(
-            "No pod is overloaded now. Its clients may keep their connections, and {doubt}. Hints \
-             can't move those away from a full pod, so limit their age, as in docs/connections.md."
-        );
-        Some(ActionVerdict {
-            remedy: Some(AGE_LIMIT),
-            ..ActionVerdict::held_back(WhyNoAction::Done, "hints on open connections", message)
-        })
     }
 
     fn diagnosis(&self) -> Option<Diagnosis> {
@@ -127,4 +115,11 @@ impl Subject<'_> {
 
 fn waits(message: String) -> ActionVerdict {
     ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
+}
+
+fn open_connections(message: String) -> ActionVerdict {
+    ActionVerdict {
+        remedy: Some(AGE_LIMIT),
+        ..ActionVerdict::held_back(WhyNoAction::Done, "hints on open connections", message)
+    }
 }
