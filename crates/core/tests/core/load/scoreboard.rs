@@ -10,6 +10,7 @@
 //! | `SCENES=random/17` | describes the random scene of this seed, and its misses |
 //! | `SCENES=random/day` | plays an ordinary day for the autoscaled Services of 100 random scenes, or of `RANDOM_SCENES`. Without `WAY`, each gets the action of `recommend` |
 //! | `TRAFFIC=kept` | lets the clients of that day keep their connections until they roll out, every four hours |
+//! | `TRAFFIC=pools` | the same, but a connection leaves a full pod, as in an HTTP/1.1 pool |
 //! | `PODS=mixed` | lets the pods of that day differ in speed |
 //! | `WAY=net`, `WAY=opt-in` | plays all scenes with this way in, and prints a line for each random one |
 //! | `SAMPLES=60` | selects the seconds between samples |

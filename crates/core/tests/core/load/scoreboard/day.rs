@@ -51,8 +51,16 @@ fn play_day(service: RandomScene, way_in: Option<WayIn>, scrapes: Scrapes) -> Pl
     if has_mixed_pods() {
         steps = steps.then(|world| world.pod_variation = MIXED_VARIATION);
     }
-    if variable("TRAFFIC") == "kept" {
-        steps = steps.then(|world| world.keep_connections(None, FOUR_HOURS));
+    match variable("TRAFFIC").as_str() {
+        "" => {}
+        "kept" => steps = steps.then(|world| world.keep_connections(None, FOUR_HOURS)),
+        "pools" => {
+            steps = steps.then(|world| {
+                world.probed_port = Some(8080);
+                world.keep_pools(FOUR_HOURS);
+            });
+        }
+        other => panic!("TRAFFIC must be kept or pools, not {other}"),
     }
     let steps = day.add_events(steps);
     Plays::of_steps(day, &steps, router, scrapes)
