@@ -79,7 +79,7 @@ pub use self::sample::shares::{learnable, learned_weights, suggested_weights};
 pub use self::sample::silence::Silence;
 pub use self::state::cause::ChangeCause;
 pub use self::state::failing::{FailingZone, ZoneWatch};
-pub use self::state::full_pod::{FullPod, ONE_THREAD, UNEVEN, is_hot_spot};
+pub use self::state::full_pod::{FullPod, ONE_THREAD, UNEVEN, is_far_above_mean};
 pub use self::state::hold::{Hold, HoldReport};
 pub use self::state::net_reading::Scale;
 pub use self::state::replica::{Health, NetInstallation, ReplicaFacts, SampleProblem};

@@ -299,7 +299,12 @@ mod tests {
     }
 
     #[test]
-    fn mostly_idle_pods_that_differ_are_rarely_overloaded() {
+    fn the_json_names_the_background_cpu_as_its_flag_does() {
+        assert_eq!(serde_json::to_value(model(1, 1)).unwrap()["idle"], 0.2);
+    }
+
+    #[test]
+    fn pods_with_mostly_background_cpu_that_differ_are_rarely_overloaded() {
         let model = Model {
             background: 0.9,
             bias: 0.25,

@@ -69,7 +69,7 @@ struct Mean {
 }
 
 impl PodMeans {
-    /// Ends a window in which the pods were not idle.
+    /// Ends a window outside a lull.
     pub fn observe(&mut self, reading: Reading<'_>) {
         let Some(pod_loads) = reading.pod_loads else {
             return;

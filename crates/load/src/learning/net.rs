@@ -303,13 +303,11 @@ fn remember_broken_pods(
     let fallen = shared.dropped_zone().or(shared.baseline.collapsed_zone());
     if let Some(zone) = fallen.and_then(|it| service.zone_number(it))
         && let Response::Paused {
-            lag,
-            collapsed_load,
-            ..
+            lag, former_load, ..
         } = &mut shared.response
         && lag.zone == service.zones()[zone].name
     {
-        *collapsed_load = mean_load(pod_loads, zone);
+        *former_load = mean_load(pod_loads, zone);
     }
 }
 

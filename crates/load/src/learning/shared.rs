@@ -172,8 +172,8 @@ impl Shared {
         let now = Circumstances {
             window: reading.window,
             has_spread: service.tuning().spread > 0 && service.fixed_spread() == 0,
-            // A pause would end a start with hints that no sample has shown. If its pods do not
-            // listen, those would cut their zone off.
+            // A pause would end a start with hints that no sample has shown. If standby pods do not
+            // listen, those hints would cut their zone off.
             forbids_pause: reading.busy.is_busy()
                 || keeps_weights
                 || service.tuning().is_before_first_step(),

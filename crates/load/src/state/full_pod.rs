@@ -19,7 +19,7 @@ pub const UNEVEN: f64 = 1.25;
 ///
 /// Example: of twelve lasting connections to six pods, one pod has three. It uses 85 %, and the
 /// average pod 57 %. A new pod would get none of them.
-pub fn is_hot_spot(busiest: f64, mean: f64) -> bool {
+pub fn is_far_above_mean(busiest: f64, mean: f64) -> bool {
     busiest > UNEVEN * mean
 }
 

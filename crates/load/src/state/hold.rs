@@ -20,7 +20,7 @@ pub enum Hold {
     ZoneNotReady(Arc<str>),
     /// All nodes of this zone are cordoned, and better weights would send it more traffic.
     ZoneCordoned(Arc<str>),
-    /// The load of this zone fell in many Services, or collapsed in this one, and new weights could send it more traffic.
+    /// The load of this zone fell in many Services, or below a third in this one, and new weights could send it more traffic.
     ZoneCollapsed {
         /// The zone.
         zone: Arc<str>,

@@ -49,7 +49,7 @@ pub enum SpreadWait {
     StayedAtOneCore,
     /// No step would keep more traffic in its zone.
     NoGain,
-    /// The pods are idle.
+    /// The Service is in a lull.
     Traffic,
     /// The next step needs so many more samples.
     Samples(usize),

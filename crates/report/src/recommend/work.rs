@@ -14,7 +14,7 @@ use zonewise_hints::planner::heuristic::Heuristic;
 use zonewise_hints::planner::reason::{ReasonName, Skip};
 use zonewise_hints::settings::Mode;
 use zonewise_hints::trials::MIN_CHANGE;
-use zonewise_load::is_hot_spot;
+use zonewise_load::is_far_above_mean;
 
 use super::overlap::OverlapTrial;
 use super::verdict::{Choice, WhyNoAction};
@@ -201,9 +201,9 @@ impl<'a> Candidate<'a> {
     }
 
     /// Whether one pod does far more than the others, as with few lasting connections.
-    fn has_hot_spot(&self) -> bool {
+    fn has_pod_far_above_mean(&self) -> bool {
         let pods = self.survey.loads.cpu(self.name).pods;
-        let is_uneven = |it: Utilization| is_hot_spot(it.busiest, it.mean);
+        let is_uneven = |it: Utilization| is_far_above_mean(it.busiest, it.mean);
         // If the hints explain the load, more pods in the busy zone do help.
         let is_by_hints = self
             .row
@@ -215,7 +215,7 @@ impl<'a> Candidate<'a> {
 
     /// What the `work` adds to the share that is `reached` without it.
     fn gain(&self, work: Work, reached: f64) -> Option<Prospect> {
-        if work == Work::MorePods && self.has_hot_spot() {
+        if work == Work::MorePods && self.has_pod_far_above_mean() {
             return None;
         }
         // With enough pods in each zone, only a fixed spread sends traffic to other zones.

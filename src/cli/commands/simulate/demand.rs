@@ -27,8 +27,8 @@ pub(super) struct DemandArgs {
     #[arg(long, default_value_t = 288, default_value_if("demand", "day", "1440"), requires = "demand", value_name = "NUMBER", value_parser = values::up_to::<usize>(100_000), allow_negative_numbers = true)]
     windows: usize,
     /// Share of an average pod's CPU that does not depend on traffic; in the scenario day, each Service adds up to 0.3
-    #[arg(long, default_value = "0.2", requires = "demand", value_name = "FRACTION", value_parser = values::fraction, allow_negative_numbers = true)]
-    idle: f64,
+    #[arg(long = "idle", default_value = "0.2", requires = "demand", value_name = "FRACTION", value_parser = values::fraction, allow_negative_numbers = true)]
+    background: f64,
     /// How much the pods differ in their CPU for the same traffic, as a standard deviation
     #[arg(long, default_value = "0.05", requires = "demand", value_name = "FRACTION", value_parser = values::fraction, allow_negative_numbers = true)]
     bias: f64,
@@ -84,7 +84,7 @@ pub(super) fn run(
         seed,
         services: args.services,
         windows: args.windows,
-        background: args.idle,
+        background: args.background,
         bias: args.bias,
         noise: args.noise,
         connection_minutes: args.connection_minutes,
@@ -114,12 +114,12 @@ pub(super) fn run(
 
 fn table(out: &mut impl Write, report: &DemandReport) -> io::Result<()> {
     let model = report.model;
-    let idle = words::share(Some(model.background));
+    let background = words::share(Some(model.background));
     let bias = words::share(Some(model.bias));
     let noise = words::share(Some(model.noise));
     writeln!(
         out,
-        "{} of seed {}, {}; CPU with {idle} idle, {bias} bias and {noise} noise",
+        "{} of seed {}, {}; CPU with {background} idle, {bias} bias and {noise} noise",
         words::count(model.services, "Service"),
         model.seed,
         words::count(model.windows, "window"),

@@ -505,13 +505,15 @@ fn a_sample_that_no_pod_could_have_is_ignored() {
 }
 
 #[test]
-fn pods_that_fall_to_idle_are_not_lent_while_the_others_stay_busy_and_lent_again_once_they_work() {
+fn pods_whose_load_collapses_are_not_lent_while_the_others_stay_busy_and_lent_again_once_they_work()
+{
     let mut world = loaded(SIX);
     world.idle = 0.05;
     let demand = [2.4, 0.7, 0.3];
     world.dead = Some('c');
     world.play(4, &demand);
-    assert_eq!(world.tracker.last_cause(), Some(ChangeCause::Collapse));
+    let cause = world.tracker.last_cause().map(ChangeCause::as_str);
+    assert_eq!(cause, Some("IdlePods"));
     assert!(world.received('c') < 0.1);
     assert!((world.received('a') - world.received('b')).abs() < 1e-9);
 

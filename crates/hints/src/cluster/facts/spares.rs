@@ -1,5 +1,6 @@
-//! Whether an idle pod may be a spare replica, as beside an elected one. Hints could then leave a
-//! zone with only pods that do not listen.
+//! A pod is on *standby* if it is idle while others work. Its clients may keep their connections, or
+//! it may be a spare replica, as beside an elected one. Hints could then leave a zone with only pods
+//! that do not listen.
 
 use crate::cluster::store::ServiceState;
 use crate::cluster::store::routed::{main_ports, routed_endpoints};

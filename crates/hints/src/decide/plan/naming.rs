@@ -53,12 +53,12 @@ pub(super) fn name_zones_without_traffic(
             .binary_search(&region_of(merged, zone))
             .is_ok()
     };
-    let own_if_no_traffic = |member: usize, _| match merged.set.members()[member].zone.counted() {
+    let own_if_weightless = |member: usize, _| match merged.set.members()[member].zone.counted() {
         Some(own) if !has_traffic(own) => ZoneSet::one(own),
         _ => ZoneSet::EMPTY,
     };
     // These zones send no traffic, so the reason that `add_unnamed` returns does not matter. A full hint is still an error.
-    add_unnamed(merged, hints, weightless, own_if_no_traffic)?;
+    add_unnamed(merged, hints, weightless, own_if_weightless)?;
     Ok(())
 }
 

@@ -46,6 +46,7 @@ pub enum Skip {
     /// Its endpoints are not pods.
     Machines,
     /// Some of its pods work while others are idle.
+    // Slices store this name, and reports show it.
     #[serde(rename = "IdlePods")]
     #[strum(serialize = "IdlePods")]
     Standby,

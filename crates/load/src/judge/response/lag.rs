@@ -35,8 +35,8 @@ const PAUSE_WINDOWS: usize = 120;
 const UNLENT_WINDOWS: usize = 30;
 
 /// Pods whose load has collapsed work again once it has doubled.
-pub(crate) fn works_again(load: f64, collapsed_load: f64) -> bool {
-    NO_WORK * load > collapsed_load
+pub(crate) fn works_again(load: f64, former_load: f64) -> bool {
+    NO_WORK * load > former_load
 }
 
 /// The zone whose pods have the least load, in a window in which the load does not follow the hints.
@@ -61,13 +61,13 @@ pub(crate) enum Response {
         since: usize,
         lag: Lag,
         /// The mean load of the zone's pods, if the next spread must not lend them.
-        collapsed_load: Option<f64>,
+        former_load: Option<f64>,
     },
     Unlent {
         since: usize,
         lag: Lag,
         /// The mean load of the zone's pods when it began.
-        collapsed_load: f64,
+        former_load: f64,
     },
 }
 
@@ -108,18 +108,18 @@ impl Response {
 
         let since = now.window;
         if now.has_spread && now.has_collapsed && has_stayed {
-            let collapsed_load = now.load;
+            let former_load = now.load;
             *self = Self::Unlent {
                 since,
                 lag,
-                collapsed_load,
+                former_load,
             };
         } else if count >= MAX_COUNT {
-            let collapsed_load = if now.has_spread { Some(now.load) } else { None };
+            let former_load = if now.has_spread { Some(now.load) } else { None };
             *self = Self::Paused {
                 since,
                 lag,
-                collapsed_load,
+                former_load,
             };
         } else {
             *self = Self::Lags { count, lag };
@@ -135,16 +135,14 @@ impl Response {
     /// Busy pods can't wait for the end of a pause.
     pub fn end_pause(&mut self, window: usize) {
         if let Self::Paused {
-            lag,
-            collapsed_load,
-            ..
+            lag, former_load, ..
         } = self
         {
-            *self = match *collapsed_load {
-                Some(collapsed_load) => Self::Unlent {
+            *self = match *former_load {
+                Some(former_load) => Self::Unlent {
                     since: window,
                     lag: lag.clone(),
-                    collapsed_load,
+                    former_load,
                 },
                 None => Self::default(),
             };
@@ -189,10 +187,9 @@ impl Response {
             Self::Unlent {
                 since,
                 lag,
-                collapsed_load,
+                former_load,
             } => {
-                let works =
-                    load_of(&lag.zone).is_some_and(|load| works_again(load, *collapsed_load));
+                let works = load_of(&lag.zone).is_some_and(|load| works_again(load, *former_load));
                 works || window - *since > UNLENT_WINDOWS
             }
             Self::Follows { .. } | Self::Lags { .. } => false,

@@ -43,7 +43,7 @@ pub(super) struct LullWatch {
 
 impl LullWatch {
     /// A new leader has not seen the traffic for which an earlier one has stored weights. So quiet
-    /// pods count as a lull until it sees some.
+    /// pods count as being in a lull until it sees some.
     pub(super) fn new(service: &CachedService<'_>, window: usize) -> Self {
         let has_weights = service.is_learned() || service.is_confirmed();
         Self {

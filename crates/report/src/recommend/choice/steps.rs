@@ -4,7 +4,7 @@ use zonewise_hints::decide::pipeline::safe_start::would_start;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::Skip;
 use zonewise_hints::words::{sentence, share};
-use zonewise_load::{FullPod, Silence, SpreadWait, is_hot_spot};
+use zonewise_load::{FullPod, Silence, SpreadWait, is_far_above_mean};
 
 use super::{NO_DATA, Subject};
 use crate::preview::{NoForecast, PeakLoad};
@@ -37,7 +37,7 @@ impl Subject<'_> {
             && !self.forecast_steps(&mut verdict, &even, &load)
         {
             verdict.reason = NO_SAFE_STEP.into();
-            if !is_hot_spot(load.counted, load.mean) {
+            if !is_far_above_mean(load.counted, load.mean) {
                 verdict.remedy = Some(MORE_CPU);
             }
             verdict.why_no_action = None;
@@ -145,7 +145,7 @@ impl Subject<'_> {
         if in_zone.is_none() {
             let mut advice =
                 "So expect no gain until the load falls, or you add pods or CPU.".to_owned();
-            if is_hot_spot(load.counted, load.mean) {
+            if is_far_above_mean(load.counted, load.mean) {
                 advice = format!("Other pods have headroom. {}", sentence(FullPod::ADVICE));
             }
             verdict.message = format!(

@@ -13,7 +13,7 @@ use zonewise_hints::cluster::store::Cluster;
 use zonewise_hints::cluster::store::pod_set::PodSet;
 use zonewise_hints::planner::floor::EVEN;
 use zonewise_hints::planner::reason::Skip;
-use zonewise_load::{LASTING_WINDOWS, ServiceCpu, float, is_hot_spot};
+use zonewise_load::{LASTING_WINDOWS, ServiceCpu, float, is_far_above_mean};
 
 /// A pool of HTTP/1.1 connections leaves a full pod far sooner than in so many windows.
 const FULL_WINDOWS: usize = 10;
@@ -78,7 +78,7 @@ pub(super) fn has_full_pod(cpu: &ServiceCpu) -> bool {
     let (Some(full), Some(pods)) = (&cpu.full_pod, cpu.pods) else {
         return false;
     };
-    is_hot_spot(full.share, pods.mean)
+    is_far_above_mean(full.share, pods.mean)
 }
 
 #[cfg(test)]
