@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -291,11 +292,14 @@ func followReport(t *testing.T, terminal terminal) string {
 	return ""
 }
 
-// printedCommands returns the indented lines of a report. A command that continues on the next line becomes one line.
+// commandLine tells a report's commands from the reasons, which are indented too.
+var commandLine = regexp.MustCompile(`^  (kubectl |\(set |zonewise recommend )`)
+
+// printedCommands returns the commands in a report. A command that continues on the next line becomes one line.
 func printedCommands(output string) []string {
 	var commands []string
 	for line := range strings.Lines(strings.NewReplacer("\\\n", "", "&&\n", "&&").Replace(output)) {
-		if strings.HasPrefix(line, "  ") && line[2] != ' ' {
+		if commandLine.MatchString(line) {
 			commands = append(commands, strings.TrimSpace(line))
 		}
 	}
