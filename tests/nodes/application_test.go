@@ -191,9 +191,16 @@ func (it *outcome) add(result control.Result) {
 }
 
 func (it outcome) failed() int {
+	return it.failedWith("")
+}
+
+// failedWith counts the failures whose message has this text.
+func (it outcome) failedWith(text string) int {
 	sum := 0
-	for _, count := range it.failures {
-		sum += count
+	for message, count := range it.failures {
+		if strings.Contains(message, text) {
+			sum += count
+		}
 	}
 	return sum
 }

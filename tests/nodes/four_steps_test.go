@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -21,6 +22,18 @@ const (
 	reportTolerance = 0.05
 )
 
+// publicApp is a public application whose tiers call each other with their own HTTP or gRPC clients.
+type publicApp struct {
+	name     string
+	tiers    []tier
+	entrance entrance
+}
+
+var (
+	publicApps  = []publicApp{{"HotROD", hotrodTiers, dispatch}, {"podinfo", chain, echo}}
+	publicTiers = slices.Concat(hotrodTiers, chain)
+)
+
 // phase is a part of the scene that each routing goes through.
 type phase struct {
 	name string
@@ -28,22 +41,32 @@ type phase struct {
 	change func(*testing.T)
 }
 
-var phases = []phase{{"before", nil}, {"rollouts", func(t *testing.T) { rollOut(t, hotrodTiers...) }}, {"lost pod", loseAPodOfRoute}, {"after", nil}}
+var phases = []phase{
+	{"after the adoption", nil},
+	{"rollouts", func(t *testing.T) { rollOut(t, publicTiers...) }},
+	{afterRollouts, nil},
+	{"lost pod", loseAPodOfRoute},
+	{lastPhase, nil},
+}
 
-// routing is a way to route HotROD's traffic, with what it led to in each phase.
+const (
+	// adoption is the phase in which a routing comes into effect. Its length differs, so the table leaves it out.
+	adoption      = "adoption"
+	afterRollouts = "after the rollouts"
+	lastPhase     = "after the loss"
+)
+
+// routing is a way to route the applications' traffic, with what it led to in each phase.
 type routing struct {
 	name string
-	// adopt changes the running application.
+	// adopt changes the running applications.
 	adopt func(*testing.T)
 	// checkEnd, if there is one, judges the bytes of the last phase.
 	checkEnd func(*testing.T, byteCounts)
 	seen     map[string]observation
 }
 
-// adoption is the phase in which a routing comes into effect. Its length differs, so the table leaves it out.
-const adoption = "adoption"
-
-func theFourStepsReachWhatRecommendReports(t *testing.T) {
+func theFourStepsSaveAndFailNoMoreRequests(t *testing.T) {
 	noHints := &routing{name: "no hints", adopt: func(*testing.T) {}}
 	sameZone := &routing{name: "PreferSameZone", adopt: preferSameZone}
 	zonewise := &routing{name: "zonewise", adopt: adoptZonewise, checkEnd: expectReportNearCount}
@@ -54,20 +77,56 @@ func theFourStepsReachWhatRecommendReports(t *testing.T) {
 			it.play(t)
 		})
 	}
-	t.Log("\n" + comparison(routings))
+	for _, app := range publicApps {
+		t.Log(app.name + "\n" + comparison(app, routings))
+	}
 
 	for phase, seen := range zonewise.seen {
-		failed := seen.outcomes[frontend.name].failed()
-		if control, isPlayed := noHints.seen[phase]; isPlayed && failed > control.outcomes[frontend.name].failed() {
-			t.Errorf("%s: %d requests failed with zonewise, and %d without hints", phase, failed, control.outcomes[frontend.name].failed())
+		control, isPlayed := noHints.seen[phase]
+		if !isPlayed {
+			continue
+		}
+		if phase == afterRollouts {
+			expectSavings(t, seen.bytes, control.bytes)
+		}
+		for name, outcome := range seen.outcomes {
+			compareFailures(t, phase+", "+name, outcome, control.outcomes[name])
 		}
 	}
 }
 
-// play starts HotROD anew, so that no routing inherits the connections of another.
+// expectSavings requires that each application sends a third fewer of its bytes across zones.
+func expectSavings(t *testing.T, counted, control byteCounts) {
+	t.Helper()
+	for _, app := range publicApps {
+		inZone, usual := counted.of(app.tiers).total().inZone(), control.of(app.tiers).total().inZone()
+		if 1-inZone > (1-usual)*2/3 {
+			t.Errorf("%s keeps %.0f %% in zone with zonewise, and %.0f %% without hints", app.name, 100*inZone, 100*usual)
+		}
+	}
+}
+
+// compareFailures allows for chance only in the calls to HotROD's driver. It exits without
+// finishing them, so its rollout fails some under any routing.
+func compareFailures(t *testing.T, what string, seen, control outcome) {
+	t.Helper()
+	cutOff, usuallyCutOff := seen.failedWith(grpcError), control.failedWith(grpcError)
+	if isMoreThanChance(cutOff, usuallyCutOff) || seen.failed()-cutOff > control.failed()-usuallyCutOff {
+		t.Errorf("%s: the failures are %v with zonewise, and %v without hints", what, seen.failures, control.failures)
+	}
+}
+
+// isMoreThanChance tells whether a count exceeds its control by over two standard deviations. The
+// difference of two counts of rare events has their sum as its variance. So 4 failures pass beside
+// none, and 10 beside 3.
+func isMoreThanChance(count, control int) bool {
+	return float64(count-control) > 2*math.Sqrt(float64(count+control))
+}
+
+// play starts the applications anew, so that no routing inherits the connections of another.
 func (it *routing) play(t *testing.T) {
 	it.seen = map[string]observation{}
-	app := startApplication(t, hotrodTiers, dispatch)
+	app := startApplication(t, publicTiers, dispatch, echo)
 	time.Sleep(warmUpTime)
 	it.adopt(t)
 	it.seen[adoption] = app.observe(t, adoption)
@@ -81,24 +140,36 @@ func (it *routing) play(t *testing.T) {
 	}
 	// Reports count a gain only once the pods have been replaced, so earlier ones are too low.
 	if it.checkEnd != nil {
-		it.checkEnd(t, it.seen["after"].bytes)
+		it.checkEnd(t, it.seen[lastPhase].bytes)
 	}
 }
 
 // preferSameZone is Kubernetes' own routing, without zonewise.
 func preferSameZone(t *testing.T) {
-	for _, tier := range hotrodTiers {
+	for _, tier := range publicTiers {
 		run(t, "kubectl", "-n", shop, "patch", "service", tier.name, "-p", `{"spec": {"trafficDistribution": "PreferSameZone"}}`)
 		awaitHints(t, tier.name, inZone)
 	}
 	time.Sleep(proxyDelay)
 }
 
-// adoptZonewise waits only for the tiers with enough CPU use. The start of an idle tier lasts.
+// adoptZonewise follows the four steps, and then runs whatever recommend still prints.
 func adoptZonewise(t *testing.T) {
 	followTheFourSteps(t)
-	awaitStarts(t, frontend.name, route.name)
-	show(t, newTerminal(t), "zonewise explain -n shop")
+	terminal := newTerminal(t)
+	for _, command := range printedCommands(show(t, terminal, recommend+" -n shop")) {
+		show(t, terminal, command)
+	}
+	time.Sleep(2 * startWindow)
+	// customer is nearly idle, so its start may last. A tier that gets PreferSameZone has none.
+	starting := []string{frontend.name, route.name}
+	for _, tier := range chain {
+		if strings.Contains(storedTuning(t, tier.name), "cause=start") {
+			starting = append(starting, tier.name)
+		}
+	}
+	awaitStarts(t, starting...)
+	show(t, terminal, "zonewise explain -n shop")
 }
 
 // followTheFourSteps runs the README's commands. The short window is the only value that it adds.
@@ -167,13 +238,14 @@ func shareAndWeight(inZone, weight float64) string {
 	return fmt.Sprintf("%.1f %% (%.0f %%)", 100*inZone, 100*weight)
 }
 
-// expectReportNearCount judges the report of the README's command. It only logs the one with the kubelets' bytes.
+// expectReportNearCount judges the Services' shares in the report of the README's command. It only
+// logs the totals, which weigh the Services by CPU or by the kubelets' estimate.
 func expectReportNearCount(t *testing.T, counted byteCounts) {
 	plain, withBytes := reportOnShop(t), reportOnShop(t, "--bytes-from", "kubelets")
 	total := counted.total()
 	rows := []string{fmt.Sprintf("in zone (weight)\tcounted\trecommend, by %s\twith the kubelets, by %s\thints\ttuning",
 		plain.Totals.WeighedBy, withBytes.Totals.WeighedBy)}
-	for _, tier := range hotrodTiers {
+	for _, tier := range publicTiers {
 		count := counted[tier.name]
 		rows = append(rows, strings.Join([]string{
 			tier.name, shareAndWeight(count.inZone(), float64(count.all)/float64(total.all)),
@@ -185,11 +257,6 @@ func expectReportNearCount(t *testing.T, counted byteCounts) {
 	t.Log("\n" + aligned(rows))
 	show(t, newTerminal(t), recommend+" -n shop")
 
-	if math.Abs(plain.Totals.InZone.Now-total.inZone()) > reportTolerance {
-		t.Errorf("recommend reports %.1f %% in zone, but the nodes have counted %.1f %%",
-			100*plain.Totals.InZone.Now, 100*total.inZone())
-	}
-	// This tells wrong shares of the Services from wrong weights.
 	byCount := plain.inZoneBy(counted)
 	t.Logf("weighed by the counted bytes, recommend's shares give %.1f %%", 100*byCount)
 	if math.Abs(byCount-total.inZone()) > reportTolerance {
@@ -198,9 +265,9 @@ func expectReportNearCount(t *testing.T, counted byteCounts) {
 }
 
 // comparison is a table with a row for each phase and routing. Phases differ in length, so the bytes are those of one request.
-func comparison(routings []*routing) string {
+func comparison(app publicApp, routings []*routing) string {
 	header := "phase\trouting\trequests\tfailed\tsimulated errors\tp50 ms\tp99 ms\tbytes across zones, a request\tin zone"
-	for _, tier := range hotrodTiers {
+	for _, tier := range app.tiers {
 		header += "\t" + tier.name
 	}
 	rows := []string{header}
@@ -210,10 +277,10 @@ func comparison(routings []*routing) string {
 			if !isPlayed {
 				continue
 			}
-			total, calls := seen.bytes.total(), seen.outcomes[frontend.name]
+			total, calls := seen.bytes.of(app.tiers).total(), seen.outcomes[app.entrance.tier.name]
 			row := fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%.1f %%", phase.name, routing.name, calls.requests(), calls.failed(), calls.simulated,
 				calls.percentile(50), calls.percentile(99), total.crossed/calls.requests(), 100*total.inZone())
-			for _, tier := range hotrodTiers {
+			for _, tier := range app.tiers {
 				row += fmt.Sprintf("\t%.0f %%", 100*seen.bytes[tier.name].inZone())
 			}
 			rows = append(rows, row)

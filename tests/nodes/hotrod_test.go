@@ -39,6 +39,9 @@ var dispatch = entrance{
 // fails. If requests overlap in the pod, one of them can get three such calls in a row, and gives up.
 const simulatedError = "redis timeout"
 
+// grpcError is a part of frontend's answer if its call to driver has failed.
+const grpcError = "rpc error"
+
 // loseAPodOfRoute takes a pod of zone-a from the tier with the most requests. No other pod replaces it.
 func loseAPodOfRoute(t *testing.T) {
 	t.Helper()

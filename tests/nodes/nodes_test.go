@@ -32,7 +32,7 @@ func TestOnRealNodes(t *testing.T) {
 		// TESTS is a pattern, so either word selects this test.
 		{"recommend-candidate", thePrintedCommandsTakeTwoServicesThereAndBack},
 		{"namespace", oneAnnotationPicksTheServicesOfANamespace},
-		{"four-steps", theFourStepsReachWhatRecommendReports},
+		{"four-steps", theFourStepsSaveAndFailNoMoreRequests},
 		{"pools", poolsStayInZoneAfterOneRolloutOfTheirClients},
 		{"workers", podsThatRunOutOfWorkersFailNoMoreRequests},
 		{"safe-start", aBareOptInLosesNoRequest},
