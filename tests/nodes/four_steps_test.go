@@ -23,86 +23,84 @@ const (
 )
 
 // publicApp is a public application whose tiers call each other with their own HTTP or gRPC clients.
+// The tests run one at a time, because a rollout beside both would use up two cores.
 type publicApp struct {
-	name     string
+	// tiers begins with the one that the outer clients call, and ends with one that has most requests.
 	tiers    []tier
 	entrance entrance
+	// starts are the tiers that the Namespace's annotation picks, and that are busy enough to end their start.
+	starts []string
 }
 
 var (
-	publicApps  = []publicApp{{"HotROD", hotrodTiers, dispatch}, {"podinfo", chain, echo}}
-	publicTiers = slices.Concat(hotrodTiers, chain)
+	hotrodApp  = publicApp{hotrodTiers, dispatch, []string{frontend.name, route.name}}
+	podinfoApp = publicApp{chain, echo, nil}
 )
 
 // phase is a part of the scene that each routing goes through.
 type phase struct {
 	name string
 	// change is nil if the phase is steady.
-	change func(*testing.T)
+	change func(publicApp, *testing.T)
 }
 
 var phases = []phase{
 	{"after the adoption", nil},
-	{"rollouts", func(t *testing.T) { rollOut(t, publicTiers...) }},
+	{"rollouts", publicApp.rollOut},
 	{afterRollouts, nil},
-	{"lost pod", loseAPodOfRoute},
+	{"lost pod", publicApp.loseAPod},
 	{lastPhase, nil},
 }
 
 const (
-	// adoption is the phase in which a routing comes into effect. Its length differs, so the table leaves it out.
+	// adoption is the phase in which a routing comes into effect. Its length differs, so the table
+	// leaves it out.
 	adoption      = "adoption"
 	afterRollouts = "after the rollouts"
 	lastPhase     = "after the loss"
 )
 
-// routing is a way to route the applications' traffic, with what it led to in each phase.
+// routing is a way to route an application's traffic, with what it led to in each phase.
 type routing struct {
 	name string
-	// adopt changes the running applications.
+	// adopt changes the running application.
 	adopt func(*testing.T)
 	// checkEnd, if there is one, judges the bytes of the last phase.
 	checkEnd func(*testing.T, byteCounts)
 	seen     map[string]observation
 }
 
-func theFourStepsSaveAndFailNoMoreRequests(t *testing.T) {
+func (app publicApp) theFourStepsSaveAndFailNoMoreRequests(t *testing.T) {
 	noHints := &routing{name: "no hints", adopt: func(*testing.T) {}}
-	sameZone := &routing{name: "PreferSameZone", adopt: preferSameZone}
-	zonewise := &routing{name: "zonewise", adopt: adoptZonewise, checkEnd: expectReportNearCount}
+	sameZone := &routing{name: "PreferSameZone", adopt: app.preferSameZone}
+	zonewise := &routing{name: "zonewise", adopt: app.adoptZonewise, checkEnd: app.expectReportNearCount}
 	routings := []*routing{noHints, sameZone, zonewise}
 	for _, it := range routings {
 		t.Run(it.name, func(t *testing.T) {
 			t.Cleanup(func() { removeAll(t) })
-			it.play(t)
+			it.play(t, app)
 		})
 	}
-	for _, app := range publicApps {
-		t.Log(app.name + "\n" + comparison(app, routings))
-	}
+	t.Log("\n" + app.comparison(routings))
 
 	for phase, seen := range zonewise.seen {
 		control, isPlayed := noHints.seen[phase]
 		if !isPlayed {
 			continue
 		}
+		called := app.entrance.tier.name
+		compareFailures(t, phase, seen.outcomes[called], control.outcomes[called])
 		if phase == afterRollouts {
-			expectSavings(t, seen.bytes, control.bytes)
-		}
-		for name, outcome := range seen.outcomes {
-			compareFailures(t, phase+", "+name, outcome, control.outcomes[name])
+			expectSavings(t, seen.bytes.total(), control.bytes.total())
 		}
 	}
 }
 
-// expectSavings requires that each application sends a third fewer of its bytes across zones.
-func expectSavings(t *testing.T, counted, control byteCounts) {
+// expectSavings requires that a third fewer of the bytes cross zones.
+func expectSavings(t *testing.T, counted, control byteCount) {
 	t.Helper()
-	for _, app := range publicApps {
-		inZone, usual := counted.of(app.tiers).total().inZone(), control.of(app.tiers).total().inZone()
-		if 1-inZone > (1-usual)*2/3 {
-			t.Errorf("%s keeps %.0f %% in zone with zonewise, and %.0f %% without hints", app.name, 100*inZone, 100*usual)
-		}
+	if 1-counted.inZone() > (1-control.inZone())*2/3 {
+		t.Errorf("%.0f %% stay in zone with zonewise, and %.0f %% without hints", 100*counted.inZone(), 100*control.inZone())
 	}
 }
 
@@ -123,20 +121,20 @@ func isMoreThanChance(count, control int) bool {
 	return float64(count-control) > 2*math.Sqrt(float64(count+control))
 }
 
-// play starts the applications anew, so that no routing inherits the connections of another.
-func (it *routing) play(t *testing.T) {
+// play starts the application anew, so that no routing inherits the connections of another.
+func (it *routing) play(t *testing.T, app publicApp) {
 	it.seen = map[string]observation{}
-	app := startApplication(t, publicTiers, dispatch, echo)
+	running := startApplication(t, app.tiers, app.entrance)
 	time.Sleep(warmUpTime)
 	it.adopt(t)
-	it.seen[adoption] = app.observe(t, adoption)
+	it.seen[adoption] = running.observe(t, adoption)
 	for _, phase := range phases {
 		if phase.change == nil {
 			time.Sleep(steadyTime)
 		} else {
-			phase.change(t)
+			phase.change(app, t)
 		}
-		it.seen[phase.name] = app.observe(t, phase.name)
+		it.seen[phase.name] = running.observe(t, phase.name)
 	}
 	// Reports count a gain only once the pods have been replaced, so earlier ones are too low.
 	if it.checkEnd != nil {
@@ -144,9 +142,22 @@ func (it *routing) play(t *testing.T) {
 	}
 }
 
+func (app publicApp) rollOut(t *testing.T) {
+	rollOut(t, app.tiers...)
+}
+
+// loseAPod takes a pod of zone-a from the last tier. No other pod replaces it.
+func (app publicApp) loseAPod(t *testing.T) {
+	name := app.tiers[len(app.tiers)-1].name
+	lost := endpointsOf(t, name)[0].TargetRef.Name
+	run(t, "kubectl", "-n", shop, "annotate", "pod", lost, "controller.kubernetes.io/pod-deletion-cost=-1")
+	run(t, "kubectl", "-n", shop, "scale", "deployment/"+name, "--replicas", fmt.Sprint(podsPerTier-1))
+	awaitPodsOfTier(t, name, podsPerTier-1)
+}
+
 // preferSameZone is Kubernetes' own routing, without zonewise.
-func preferSameZone(t *testing.T) {
-	for _, tier := range publicTiers {
+func (app publicApp) preferSameZone(t *testing.T) {
+	for _, tier := range app.tiers {
 		run(t, "kubectl", "-n", shop, "patch", "service", tier.name, "-p", `{"spec": {"trafficDistribution": "PreferSameZone"}}`)
 		awaitHints(t, tier.name, inZone)
 	}
@@ -154,17 +165,18 @@ func preferSameZone(t *testing.T) {
 }
 
 // adoptZonewise follows the four steps, and then runs whatever recommend still prints.
-func adoptZonewise(t *testing.T) {
+func (app publicApp) adoptZonewise(t *testing.T) {
 	followTheFourSteps(t)
 	terminal := newTerminal(t)
 	for _, command := range printedCommands(show(t, terminal, recommend+" -n shop")) {
 		show(t, terminal, command)
 	}
 	time.Sleep(2 * startWindow)
-	// customer is nearly idle, so its start may last. A tier that gets PreferSameZone has none.
-	starting := []string{frontend.name, route.name}
-	for _, tier := range chain {
-		if strings.Contains(storedTuning(t, tier.name), "cause=start") {
+	starting := slices.Clone(app.starts)
+	for _, tier := range app.tiers {
+		// The start of customer may last, because it is nearly idle.
+		if tier.name != customer.name && !slices.Contains(starting, tier.name) &&
+			strings.Contains(storedTuning(t, tier.name), "cause=start") {
 			starting = append(starting, tier.name)
 		}
 	}
@@ -240,12 +252,12 @@ func shareAndWeight(inZone, weight float64) string {
 
 // expectReportNearCount judges the Services' shares in the report of the README's command. It only
 // logs the totals, which weigh the Services by CPU or by the kubelets' estimate.
-func expectReportNearCount(t *testing.T, counted byteCounts) {
+func (app publicApp) expectReportNearCount(t *testing.T, counted byteCounts) {
 	plain, withBytes := reportOnShop(t), reportOnShop(t, "--bytes-from", "kubelets")
 	total := counted.total()
 	rows := []string{fmt.Sprintf("in zone (weight)\tcounted\trecommend, by %s\twith the kubelets, by %s\thints\ttuning",
 		plain.Totals.WeighedBy, withBytes.Totals.WeighedBy)}
-	for _, tier := range publicTiers {
+	for _, tier := range app.tiers {
 		count := counted[tier.name]
 		rows = append(rows, strings.Join([]string{
 			tier.name, shareAndWeight(count.inZone(), float64(count.all)/float64(total.all)),
@@ -265,7 +277,7 @@ func expectReportNearCount(t *testing.T, counted byteCounts) {
 }
 
 // comparison is a table with a row for each phase and routing. Phases differ in length, so the bytes are those of one request.
-func comparison(app publicApp, routings []*routing) string {
+func (app publicApp) comparison(routings []*routing) string {
 	header := "phase\trouting\trequests\tfailed\tsimulated errors\tp50 ms\tp99 ms\tbytes across zones, a request\tin zone"
 	for _, tier := range app.tiers {
 		header += "\t" + tier.name
@@ -277,7 +289,7 @@ func comparison(app publicApp, routings []*routing) string {
 			if !isPlayed {
 				continue
 			}
-			total, calls := seen.bytes.of(app.tiers).total(), seen.outcomes[app.entrance.tier.name]
+			total, calls := seen.bytes.total(), seen.outcomes[app.entrance.tier.name]
 			row := fmt.Sprintf("%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%.1f %%", phase.name, routing.name, calls.requests(), calls.failed(), calls.simulated,
 				calls.percentile(50), calls.percentile(99), total.crossed/calls.requests(), 100*total.inZone())
 			for _, tier := range app.tiers {

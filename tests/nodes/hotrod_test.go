@@ -1,11 +1,6 @@
 package nodes
 
-import (
-	"fmt"
-	"testing"
-
-	"zonewise.dev/nodes/workload/control"
-)
+import "zonewise.dev/nodes/workload/control"
 
 // The demo has a lock as a fault to find, which limits a pod of customer to three requests a second.
 const hotrodFlags = ", --otel-exporter=stdout, --fix-disable-db-conn-mutex"
@@ -41,12 +36,3 @@ const simulatedError = "redis timeout"
 
 // grpcError is a part of frontend's answer if its call to driver has failed.
 const grpcError = "rpc error"
-
-// loseAPodOfRoute takes a pod of zone-a from the tier with the most requests. No other pod replaces it.
-func loseAPodOfRoute(t *testing.T) {
-	t.Helper()
-	lost := endpointsOf(t, "route")[0].TargetRef.Name
-	run(t, "kubectl", "-n", shop, "annotate", "pod", lost, "controller.kubernetes.io/pod-deletion-cost=-1")
-	run(t, "kubectl", "-n", shop, "scale", "deployment/route", "--replicas", fmt.Sprint(podsPerTier-1))
-	awaitPodsOfTier(t, "route", podsPerTier-1)
-}

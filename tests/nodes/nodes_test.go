@@ -32,7 +32,8 @@ func TestOnRealNodes(t *testing.T) {
 		// TESTS is a pattern, so either word selects this test.
 		{"recommend-candidate", thePrintedCommandsTakeTwoServicesThereAndBack},
 		{"namespace", oneAnnotationPicksTheServicesOfANamespace},
-		{"four-steps", theFourStepsSaveAndFailNoMoreRequests},
+		{"four-steps-podinfo", podinfoApp.theFourStepsSaveAndFailNoMoreRequests},
+		{"four-steps-hotrod", hotrodApp.theFourStepsSaveAndFailNoMoreRequests},
 		{"pools", poolsStayInZoneAfterOneRolloutOfTheirClients},
 		{"workers", podsThatRunOutOfWorkersFailNoMoreRequests},
 		{"safe-start", aBareOptInLosesNoRequest},

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -30,7 +31,7 @@ func podinfo(name, args string) tier {
 func poolsStayInZoneAfterOneRolloutOfTheirClients(t *testing.T) {
 	// Each zone has pods of each tier, so PreferSameZone would keep all bytes in zone.
 	const leastInZone = 0.9
-	app := startApplication(t, publicTiers, echo, dispatch)
+	app := startApplication(t, slices.Concat(chain, hotrodTiers), echo, dispatch)
 	followTheFourSteps(t)
 	terminal := newTerminal(t)
 	for _, tier := range chain {
@@ -50,8 +51,9 @@ func poolsStayInZoneAfterOneRolloutOfTheirClients(t *testing.T) {
 	show(t, terminal, recommend+" -n shop")
 
 	for name, tiers := range map[string][]tier{"podinfo": chain, "HotROD": {frontend, customer, route}} {
-		own := counted.of(tiers)
+		own := byteCounts{}
 		for _, tier := range tiers {
+			own[tier.name] = counted[tier.name]
 			t.Logf("%s keeps %.1f %% of %d bytes in zone, with the hints %s, and the tuning %q", tier.name,
 				100*own[tier.name].inZone(), own[tier.name].all, kube.Hints(endpointsOf(t, tier.name)), storedTuning(t, tier.name))
 		}

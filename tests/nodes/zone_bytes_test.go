@@ -19,15 +19,6 @@ func (it byteCount) inZone() float64 {
 // byteCounts maps Services to their bytes.
 type byteCounts map[string]byteCount
 
-// of has the counts of some tiers alone.
-func (it byteCounts) of(tiers []tier) byteCounts {
-	own := byteCounts{}
-	for _, tier := range tiers {
-		own[tier.name] = it[tier.name]
-	}
-	return own
-}
-
 func (it byteCounts) total() byteCount {
 	var sum byteCount
 	for _, count := range it {
