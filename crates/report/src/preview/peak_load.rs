@@ -22,6 +22,7 @@ use super::demand::{Container, Demand};
 use super::history::{Peaks, Week};
 use super::zoneless::require_zones;
 use crate::input::survey::Survey;
+use crate::records::connections::MeanLoad;
 
 /// The figures are shares of the CPU capacity of the smallest pod.
 #[derive(Debug, Clone, Copy)]
@@ -89,6 +90,14 @@ impl PeakLoad {
     /// Whether a pod is nearly full without any hints.
     pub(crate) fn is_busy(&self) -> bool {
         self.busiest >= BUSY - ROUNDING
+    }
+
+    pub(crate) fn mean_load(&self) -> MeanLoad {
+        MeanLoad {
+            least: self.mean_with_threads,
+            most: self.mean,
+            is_peak_unknown: self.shows_no_peak(),
+        }
     }
 
     /// Whether the pods are idle, and no history shows their traffic.

@@ -410,7 +410,11 @@ impl Subject<'_> {
             Some(ReasonName::OtherHeuristic) => {
                 return opted_out("Its topology-mode belongs to another implementation.");
             }
-            Some(ReasonName::PreferSameNode) => return Some(self.with_same_node()),
+            Some(ReasonName::PreferSameNode) => {
+                // zonewise leaves it alone, but Kubernetes gives it zone hints too.
+                let risk = self.by_connections();
+                return Some(risk.unwrap_or_else(|| fine("It has PreferSameNode.")));
+            }
             _ => {}
         }
         if self.record.hints_unused.is_some() {

@@ -194,7 +194,7 @@ impl Risks {
                 ..Self::default()
             };
         };
-        let connections = ConnectionRisk::at_peak(load, &choice.row, objections);
+        let connections = ConnectionRisk::of(&load.mean_load(), &choice.row, objections);
 
         // A risk that rests on a guess is neither claimed nor ruled out.
         let fills_one_thread =

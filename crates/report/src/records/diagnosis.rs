@@ -11,7 +11,7 @@ use zonewise_hints::words::{busiest, count, share, short_list};
 use zonewise_load::Silence;
 
 use super::category::Category;
-use super::connections::ConnectionRisk;
+use super::connections::MeanLoad;
 use super::row::ServiceRow;
 use super::trouble::Trouble;
 use crate::advice::Advice;
@@ -47,9 +47,6 @@ pub struct Diagnosis {
     /// The shell command that evens the traffic, if that helps and a setting of the Service does it.
     /// For a Service that is skipped for its unknown protocol, the command states that.
     pub command: Option<String>,
-    /// Whether the message asks for a limit on the age of connections.
-    #[serde(skip)]
-    pub(crate) advises_age_limit: bool,
 }
 
 impl Diagnosis {
@@ -92,8 +89,7 @@ impl Diagnosis {
     ) -> Self {
         let mut verdict = match unknown_load(run, row, load) {
             Some(message) => Self::new(Condition::NotMeasured, message.into()),
-            None => Self::of_open_connections(run, row, advice)
-                .unwrap_or_else(|| Self::new(Condition::Healthy, healthy(run, row, advice))),
+            None => Self::new(Condition::Healthy, healthy(run, row, advice)),
         };
         if run.overall.reason == Some(Reason::Skipped(Skip::UnknownProtocol))
             && overlap_gain(run.cluster, run.service, run.settings) >= Some(MIN_CHANGE)
@@ -106,27 +102,6 @@ impl Diagnosis {
             verdict.command = Some(command);
         }
         verdict
-    }
-
-    /// `None` unless the hints could let open connections fill a pod.
-    fn of_open_connections(
-        run: &DryRun<'_>,
-        row: &ServiceRow,
-        advice: &Advice<'_>,
-    ) -> Option<Self> {
-        let doubt = match ConnectionRisk::now(run, row, advice.objections()) {
-            ConnectionRisk::None => return None,
-            ConnectionRisk::Unknown => "nothing shows that one pod has room for them all",
-            ConnectionRisk::Known => "one pod has no room for them all",
-        };
-        let message = format!(
-            "No pod is overloaded, but clients may keep their connections, and {doubt}. Hints \
-             can't move those away from a full pod, so limit their age, as in docs/connections.md."
-        );
-        Some(Self {
-            advises_age_limit: true,
-            ..Self::new(Condition::Healthy, message)
-        })
     }
 
     fn of_overload(
@@ -160,7 +135,6 @@ impl Diagnosis {
             state,
             message,
             command: None,
-            advises_age_limit: false,
         }
     }
 
@@ -185,8 +159,9 @@ impl Diagnosis {
             message.push_str(" If other regions have headroom, this command lets them help now:");
         }
         Self {
+            state: Condition::ShortOfCpu,
+            message,
             command,
-            ..Self::new(Condition::ShortOfCpu, message)
         }
     }
 
@@ -217,10 +192,10 @@ impl Diagnosis {
                 quoted(run.service)
             ),
         };
-        let message = format!("Hints overload a pod.{load} {next}");
         Self {
+            state: Condition::HintsOverload,
+            message: format!("Hints overload a pod.{load} {next}"),
             command,
-            ..Self::new(Condition::HintsOverload, message)
         }
     }
 }
@@ -275,6 +250,11 @@ fn doubt(pods: Utilization) -> Option<&'static str> {
 
 /// All is well only if nothing holds the saving back, or leaves it in doubt.
 fn healthy(run: &DryRun<'_>, row: &ServiceRow, advice: &Advice<'_>) -> String {
+    if let Some(load) = MeanLoad::now(run)
+        && let Some(warning) = load.warning(row, advice.objections())
+    {
+        return warning;
+    }
     let reservation = match &run.overall.reason {
         _ if advice.has_standby_pods() => {
             "some pods work while others are idle, so zonewise takes no further step. Probably \

@@ -49,17 +49,18 @@ impl Subject<'_> {
             Condition::NotMeasured => {
                 ActionVerdict::held_back(WhyNoAction::Done, "its headroom is unknown", message)
             }
-            Condition::Healthy if diagnosis.advises_age_limit => open_connections(message),
-            Condition::Healthy => fine(message),
+            Condition::Healthy => self.by_connections().unwrap_or_else(|| fine(message)),
         }
     }
 
-    /// zonewise leaves such a Service alone, but Kubernetes gives it zone hints too.
-    pub(super) fn with_same_node(&self) -> ActionVerdict {
-        match self.diagnosis() {
-            Some(diagnosis) if diagnosis.advises_age_limit => open_connections(diagnosis.message),
-            _ => fine("It has PreferSameNode."),
-        }
+    /// `None` unless its hints could let open connections fill a pod at the peak of its load.
+    pub(super) fn by_connections(&self) -> Option<ActionVerdict> {
+        let load = self.measure().ok()?.mean_load();
+        let message = load.warning(self.row, &self.objections)?;
+        Some(ActionVerdict {
+            remedy: Some(AGE_LIMIT),
+            ..ActionVerdict::held_back(WhyNoAction::Done, "hints on open connections", message)
+        })
     }
 
     fn diagnosis(&self) -> Option<Diagnosis> {
@@ -115,11 +116,4 @@ impl Subject<'_> {
 
 fn waits(message: String) -> ActionVerdict {
     ActionVerdict::held_back(WhyNoAction::Waits, "waits for its hints", message)
-}
-
-fn open_connections(message: String) -> ActionVerdict {
-    ActionVerdict {
-        remedy: Some(AGE_LIMIT),
-        ..ActionVerdict::held_back(WhyNoAction::Done, "hints on open connections", message)
-    }
 }
